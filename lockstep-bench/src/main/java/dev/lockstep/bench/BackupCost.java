@@ -1,5 +1,7 @@
 package dev.lockstep.bench;
 
+import static dev.lockstep.bench.Text.format;
+
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
@@ -7,7 +9,6 @@ import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import redis.clients.jedis.Jedis;
 
@@ -72,7 +73,6 @@ public final class BackupCost {
                         .start();
                 Jedis jedis = Servers.jedis(source.primary());
                 MixedWrites writes = new MixedWrites(source.primary().port(), 20_000)) {
-            // This data set is three quarters strings and one quarter small collections.
             CopyData.TOGETHER.fill(jedis, options.number("--keys"));
             jedis.waitReplicas(1, 0);
             Results results = new Results(
@@ -81,12 +81,9 @@ public final class BackupCost {
                     options,
                     out);
             results.compare(
-                    String.format(
-                            Locale.ROOT,
+                    format(
                             "%,d keys, %,d writes/s for %,d s",
-                            options.number("--keys"),
-                            options.number("--rate"),
-                            options.number("--millis") / 1000),
+                            options.number("--keys"), options.number("--rate"), options.number("--millis") / 1000),
                     COLUMNS,
                     List.of(BackupMethod.values()),
                     method -> method.title,
@@ -106,7 +103,6 @@ public final class BackupCost {
         if (method == BackupMethod.LOCKSTEP) {
             try (BackupProcess backup = BackupProcess.backUp(primary.port(), folder, options.number("--heap"))) {
                 rate = write();
-                // Waits until the backup has all writes so far.
                 backup.awaitRestorePoint();
                 backupCost = backup.finish().cost();
             }

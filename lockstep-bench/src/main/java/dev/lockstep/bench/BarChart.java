@@ -1,7 +1,8 @@
 package dev.lockstep.bench;
 
+import static dev.lockstep.bench.Text.format;
+
 import java.util.List;
-import java.util.Locale;
 
 /** An SVG bar chart of result tables: for each load, one bar per contender, whose length shows its speed. */
 final class BarChart {
@@ -36,8 +37,7 @@ final class BarChart {
             boolean isLockstep = contender.equals(table.lockstepName());
             double median = table.median(contender, 0);
             text(16, y, "name", contender);
-            body.append(String.format(
-                    Locale.ROOT,
+            body.append(format(
                     "<rect x=\"%d\" y=\"%d\" width=\"%.1f\" height=\"14\" rx=\"2\" fill=\"%s\"/>%n",
                     LABEL_WIDTH,
                     y - 11,
@@ -45,15 +45,11 @@ final class BarChart {
                     isLockstep ? LOCKSTEP_COLOR : OTHER_COLOR));
             // A column is named by its unit alone, such as "ops/s", or like "Duration (s)".
             String column = table.columns().getFirst().name();
-            String figure = column.endsWith(")")
-                    ? String.format(Locale.ROOT, "%s: %,.0f", column, median)
-                    : String.format(Locale.ROOT, "%,.0f %s", median, column);
+            String figure =
+                    column.endsWith(")") ? format("%s: %,.0f", column, median) : format("%,.0f %s", median, column);
             String ratio = isLockstep
                     ? ""
-                    : String.format(
-                            Locale.ROOT,
-                            "  ·  ratio %.2f",
-                            table.ratios(contender, 0).median());
+                    : format("  ·  ratio %.2f", table.ratios(contender, 0).median());
             text(LABEL_WIDTH + 8 + (int) (MAX_BAR_WIDTH * median / maxMedian), y, "name", figure + ratio);
         }
     }

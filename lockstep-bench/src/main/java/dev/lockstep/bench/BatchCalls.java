@@ -3,17 +3,13 @@ package dev.lockstep.bench;
 import dev.lockstep.client.View;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** The benchmark adapter for Lockstep's batch API. It buffers {@code window} asynchronous calls, and sends them as one batch. */
 final class BatchCalls implements Calls {
 
     /** @param value null for a GET */
-    private record PendingCall(
-            String key,
-            @Nullable String value,
-            BiConsumer<? super @Nullable String, ? super @Nullable Throwable> callback) {}
+    private record PendingCall(String key, @Nullable String value, Callback callback) {}
 
     private final View<String, String> view;
     private final int window;
@@ -40,13 +36,12 @@ final class BatchCalls implements Calls {
     }
 
     @Override
-    public void get(String key, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> callback) {
+    public void get(String key, Callback callback) {
         buffer(new PendingCall(key, null, callback));
     }
 
     @Override
-    public void set(
-            String key, String value, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> callback) {
+    public void set(String key, String value, Callback callback) {
         buffer(new PendingCall(key, value, callback));
     }
 

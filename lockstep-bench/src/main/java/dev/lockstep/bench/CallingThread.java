@@ -5,7 +5,6 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -15,9 +14,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class CallingThread implements Runnable {
 
-    /** The Redis client under benchmark. */
     private final Contender contender;
-    /** The load: {@code window} is the number of calls in flight per thread, and {@code keys} the number of keys per call. */
     private final LoadShape shape;
 
     private final BooleanSupplier running;
@@ -94,10 +91,8 @@ final class CallingThread implements Runnable {
     private void runPipelined(Calls calls) {
         var random = ThreadLocalRandom.current();
         var inFlight = new Semaphore(shape.window());
-        BiConsumer<@Nullable String, @Nullable Throwable> onGet =
-                (reply, error) -> onReply(inFlight, error, reply, false);
-        BiConsumer<@Nullable String, @Nullable Throwable> onSet =
-                (reply, error) -> onReply(inFlight, error, reply, true);
+        Calls.Callback onGet = (reply, error) -> onReply(inFlight, error, reply, false);
+        Calls.Callback onSet = (reply, error) -> onReply(inFlight, error, reply, true);
         long count = 0;
         do {
             inFlight.acquireUninterruptibly();

@@ -7,6 +7,9 @@ import org.jspecify.annotations.Nullable;
 /** A common interface over the benchmarked Redis clients, as used by one load-generating thread. */
 interface Calls extends AutoCloseable {
 
+    /** Receives the reply of a call, or else its failure. */
+    interface Callback extends BiConsumer<@Nullable String, @Nullable Throwable> {}
+
     /** Blocks for the reply. */
     @Nullable
     String get(String key);
@@ -19,10 +22,10 @@ interface Calls extends AutoCloseable {
     List<@Nullable String> mget(String... keys);
 
     /** Returns at once, except that a batching client blocks for its replies when its batch is full. */
-    void get(String key, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> callback);
+    void get(String key, Callback callback);
 
-    /** As {@link #get(String, BiConsumer)}. */
-    void set(String key, String value, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> callback);
+    /** As {@link #get(String, Callback)}. */
+    void set(String key, String value, Callback callback);
 
     /** Sends the calls that are still buffered. */
     default void flush() {}

@@ -52,10 +52,10 @@ public final class ClientCost {
     private static void measureReads(LocalDeployment redis, int reads, int rounds, PrintStream out) {
         LocalServer primary = redis.primary();
         primary.command("SET", "key", "x".repeat(100));
-        RedisClient client = RedisClient.create(redis.uri());
         Cost[] lockstepCosts = new Cost[rounds];
         Cost[] lettuceCosts = new Cost[rounds];
-        try (var lettuce = client.connect()) {
+        try (RedisClient client = RedisClient.create(redis.uri());
+                var lettuce = client.connect()) {
             for (int round = 0; round < rounds; round++) {
                 lettuceCosts[round] =
                         measure(primary, reads, () -> lettuce.sync().get("key"));
@@ -67,8 +67,6 @@ public final class ClientCost {
                             primary, reads, () -> lockstep.primary().sync().get("key"));
                 }
             }
-        } finally {
-            client.shutdown();
         }
         double infos = Ratios.median(Arrays.stream(lockstepCosts).map(Cost::infos));
         double baselineInfos = Ratios.median(Arrays.stream(lettuceCosts).map(Cost::infos));

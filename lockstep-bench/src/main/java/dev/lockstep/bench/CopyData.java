@@ -1,5 +1,7 @@
 package dev.lockstep.bench;
 
+import static dev.lockstep.bench.Text.format;
+
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -33,7 +35,7 @@ enum CopyData {
     }
 
     String name(int keys) {
-        return String.format(java.util.Locale.ROOT, "%,d %s", keys, text);
+        return format("%,d %s", keys, text);
     }
 
     void fill(Jedis into, int keys) {

@@ -1,5 +1,7 @@
 package dev.lockstep.bench;
 
+import static dev.lockstep.bench.Text.format;
+
 import dev.lockstep.bench.ResultTable.Column;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -12,7 +14,6 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import redis.clients.jedis.Jedis;
 
@@ -167,11 +168,6 @@ public final class CopyScale {
         return (int) Math.max(2, (long) defaultValue * options.number("--percent") / 100);
     }
 
-    @SuppressWarnings("AnnotateFormatMethod")
-    private static String format(String format, Object... values) {
-        return String.format(Locale.ROOT, format, values);
-    }
-
     /** Compares the CPU time per write of the copier and of the target server, for the same writes. */
     private void measureCostPerWrite() throws IOException, InterruptedException {
         int writes = scaled(2_000_000);
@@ -258,7 +254,7 @@ public final class CopyScale {
     private void measureKeyScaling() throws IOException, InterruptedException {
         record Scenario(CopyMethod method, LocalServer source, int keys) {}
         int keys = scaled(500_000);
-        CopyMethod lockstep = new LockstepCopy(options.number("--heap"));
+        CopyMethod lockstep = LockstepCopy.fullCopy(options.number("--heap"));
         try (LocalDeployment large = startServers(1);
                 LocalDeployment small = startServers(1);
                 LocalDeployment target = startServers(1)) {

@@ -1,5 +1,7 @@
 package dev.lockstep.bench;
 
+import static dev.lockstep.bench.Text.format;
+
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.sync.CutOver;
@@ -89,7 +91,6 @@ public final class CutOverDowntime {
     }
 
     private static LocalDeployment start(Options options) {
-        // links(true) puts proxies before the server, and distance() makes them simulate a round-trip time.
         LocalDeployment server =
                 LocalRedis.standalone().links(true).config("appendonly", "no").start();
         server.distance(Duration.ofMillis(options.number("--distance")));
@@ -101,8 +102,7 @@ public final class CutOverDowntime {
         for (int round = 0; round < rounds; round++) {
             seconds.add(downtimeSeconds(byRequest));
         }
-        return String.format(
-                Locale.ROOT,
+        return format(
                 "| %,d | %s | %d | **%,.2f** | %,.2f |",
                 keys,
                 byRequest ? "`lockstep cut-over`" : "Restart with `--cut-over --writes-stopped`",
@@ -127,7 +127,7 @@ public final class CutOverDowntime {
     /** Requests the cut-over from the running sync, as {@code lockstep cut-over} does. The API calls such a request an order. */
     private double cutOverByRequest(SyncSettings settings, Application application) throws InterruptedException {
         try (Sync sync = settings.start()) {
-            awaitCaughtUp(sync);
+            Servers.awaitCaughtUp(sync, CATCH_UP_TIMEOUT);
             sync.acceptOrders(Verify.between(from, to), CutOverListener.NONE);
             CutOverListener operator = new CutOverListener() {
                 @Override
@@ -143,20 +143,12 @@ public final class CutOverDowntime {
     /** Stops sync and the application, then restarts sync to compare both sides and cut over. */
     private double cutOverByRestart(SyncSettings settings, Application application) throws InterruptedException {
         try (Sync sync = settings.start()) {
-            awaitCaughtUp(sync);
+            Servers.awaitCaughtUp(sync, CATCH_UP_TIMEOUT);
         }
         application.close();
         try (Sync sync = settings.writesStopped(true).start()) {
-            // liveProof() supplies the check that source and target are equal.
             return verifyAndGetDowntimeSeconds(
                     sync.cutOver(Duration.ZERO, Verify.between(from, to).liveProof(_ -> {}), _ -> {}), application);
-        }
-    }
-
-    private static void awaitCaughtUp(Sync sync) throws InterruptedException {
-        if (!sync.awaitInStep(CATCH_UP_TIMEOUT)) {
-            throw new IllegalStateException(
-                    "Timed out waiting for the target to catch up with the source. Progress: " + sync.progress());
         }
     }
 

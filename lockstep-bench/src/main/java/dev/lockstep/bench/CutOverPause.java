@@ -1,5 +1,7 @@
 package dev.lockstep.bench;
 
+import static dev.lockstep.bench.Text.format;
+
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.sync.CutOver;
 import dev.lockstep.sync.CutOverOrder;
@@ -58,8 +60,7 @@ public final class CutOverPause {
 
     static void run(PrintStream out, String... arguments) throws InterruptedException, IOException {
         Options options = Options.parse(CutOverPause.class, OPTIONS, arguments);
-        // Servers(shards, replicas): 0 and 0 give one standalone server.
-        try (LocalDeployment source = new Servers(0, 0).start();
+        try (LocalDeployment source = Servers.STANDALONE.start();
                 LocalDeployment target = new Servers(options.number("--shards"), 0).start()) {
             source.primary().command("CONFIG", "SET", "repl-diskless-sync-delay", "0");
             out.printf(Locale.ROOT, "%s; %,d writes per second.%n%n", source.serverVersion(), options.number("--rate"));
@@ -94,8 +95,7 @@ public final class CutOverPause {
                 fullMillis.add(pauseMillis(false, keysPerType));
             }
         }
-        return String.format(
-                Locale.ROOT,
+        return format(
                 "| %,d | %d | **%,.0f** | %,.0f | %d | %,.0f | %.4f |",
                 keys,
                 incrementalMillis.size(),

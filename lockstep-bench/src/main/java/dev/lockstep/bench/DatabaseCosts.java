@@ -66,8 +66,8 @@ public final class DatabaseCosts {
 
     static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException, SQLException {
         Options options = Options.parse(DatabaseCosts.class, OPTIONS, arguments);
-        RedisClient client = RedisClient.create();
-        try (LocalDeployment redis = new Servers(0, 0).start();
+        try (RedisClient client = RedisClient.create();
+                LocalDeployment redis = Servers.STANDALONE.start();
                 Products products = new Products(MAX_CALLERS);
                 Lockstep lockstep = Lockstep.connect(redis.uri());
                 StatefulRedisConnection<String, String> lettuce = client.connect(RedisURI.create(redis.uri()))) {
@@ -105,8 +105,6 @@ public final class DatabaseCosts {
                 results.write();
                 return results;
             }
-        } finally {
-            client.shutdown();
         }
     }
 

@@ -1,13 +1,17 @@
 package dev.lockstep.bench;
 
+import static dev.lockstep.bench.Text.format;
+
 import java.io.InputStream;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -84,9 +88,7 @@ public final class DrillTotals {
         row("Reads from a near cache", caches, "nearHits");
         row("Refreshes", caches, "refreshes");
         row("Commits", caches, "commits");
-        row(
-                "Median hit rate with no fault active (%)",
-                caches.values().stream().map(DrillTotals::hitRate).toList());
+        row("Median hit rate with no fault active (%)", caches.values(), DrillTotals::hitRate);
         appendRecoveryTimes(caches);
     }
 
@@ -113,17 +115,15 @@ public final class DrillTotals {
                 "Write recovery after " + faults.size() + " database faults", List.copyOf(lockstepCaches.keySet()));
         row(
                 "Recoveries that missed the 2 s target",
-                lockstepCaches.keySet().stream()
-                        .map(cache -> number(faults.stream()
-                                .filter(fault -> recoveryMillis(fault, cache)
-                                        > fault.required("dueMillis").asLong())
-                                .count()))
-                        .toList());
+                lockstepCaches.keySet(),
+                cache -> number(faults.stream()
+                        .filter(fault -> recoveryMillis(fault, cache)
+                                > fault.required("dueMillis").asLong())
+                        .count()));
         row(
                 "Longest recovery delay added by the cache after a single fault (ms)",
-                lockstepCaches.keySet().stream()
-                        .map(cache -> maxRecoveryDelay(faults, cache))
-                        .toList());
+                lockstepCaches.keySet(),
+                cache -> maxRecoveryDelay(faults, cache));
         row("Transactions rejected after the 2 s recovery target", lockstepCaches, "transactionsRefused");
     }
 
@@ -152,10 +152,9 @@ public final class DrillTotals {
 
     /** The median hit rate in percent. {@code calmHits} is a drill's hit rate outside faults. */
     private static String hitRate(List<JsonNode> results) {
-        List<Double> rates = results.stream()
-                .map(cache -> cache.required("calmHits").asDouble())
-                .toList();
-        return number(Math.round(100 * Ratios.median(rates.stream())));
+        Stream<Double> rates =
+                results.stream().map(cache -> cache.required("calmHits").asDouble());
+        return number(Math.round(100 * Ratios.median(rates)));
     }
 
     /**
@@ -176,11 +175,7 @@ public final class DrillTotals {
                 .distinct()
                 .toList();
         for (String promise : promises) {
-            row(
-                    capitalised(promise),
-                    subjects.values().stream()
-                            .map(results -> violations(results, violationsField, promise))
-                            .toList());
+            row(capitalised(promise), subjects.values(), results -> violations(results, violationsField, promise));
         }
         return subjects;
     }
@@ -235,18 +230,16 @@ public final class DrillTotals {
     private void row(String name, Map<String, List<JsonNode>> subjects, ToLongFunction<JsonNode> figure) {
         row(
                 name,
-                subjects.values().stream()
-                        .map(results ->
-                                number(results.stream().mapToLong(figure).sum()))
-                        .toList());
+                subjects.values(),
+                results -> number(results.stream().mapToLong(figure).sum()));
+    }
+
+    private <T> void row(String name, Collection<T> columns, Function<T, String> cell) {
+        row(name, columns.stream().map(cell).toList());
     }
 
     private void row(String name, List<String> cells) {
-        text.append("\n| ")
-                .append(name)
-                .append(" | ")
-                .append(String.join(" | ", cells))
-                .append(" |");
+        text.append("\n| " + name + " | " + String.join(" | ", cells) + " |");
     }
 
     private static long count(List<JsonNode> results, String verdict) {
@@ -266,7 +259,7 @@ public final class DrillTotals {
     }
 
     private static String number(long number) {
-        return String.format(Locale.ROOT, "%,d", number);
+        return format("%,d", number);
     }
 
     private static String capitalised(String words) {

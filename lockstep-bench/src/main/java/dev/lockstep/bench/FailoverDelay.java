@@ -71,7 +71,6 @@ public final class FailoverDelay {
     }
 
     private static LocalRedis servers(boolean cluster) {
-        // quickDemotion() makes the sentinels turn a restarted former primary into a replica sooner.
         return cluster
                 ? LocalRedis.cluster().shards(3).replicas(1)
                 : LocalRedis.sentinel()

@@ -98,7 +98,7 @@ public final class FollowSpeed {
                     .forEach(setting -> deleters.add(new Deleter("Debezium, " + setting, source, setting)));
         }
         int rows = options.number("--rows");
-        try (LocalDeployment redis = new Servers(0, 0).start();
+        try (LocalDeployment redis = Servers.STANDALONE.start();
                 RedisClient client = RedisClient.create(redis.uri());
                 PriceTable table = new PriceTable(Math.max(rows, 4 * options.number("--commits")))) {
             Results results = new Results(
@@ -119,7 +119,6 @@ public final class FollowSpeed {
     }
 
     private double[] runRound(Deleter deleter) throws InterruptedException {
-        // Drops the PostgreSQL replication slots that the previous round has left.
         await(table::dropSlots);
         redis.flushall();
         LocalProcess process = LocalProcess.start(folder -> List.of(

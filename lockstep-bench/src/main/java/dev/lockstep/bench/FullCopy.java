@@ -42,17 +42,15 @@ public final class FullCopy {
     static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
         Options options = Options.parse(FullCopy.class, OPTIONS, arguments);
         SyncProcess.prepare();
-        // One standalone server: no shards, no replicas.
-        Servers servers = new Servers(0, 0);
         int heapMegabytes = options.number("--heap");
         List<CopyMethod> methods = List.<CopyMethod>of(
-                        new LockstepCopy(heapMegabytes),
+                        LockstepCopy.fullCopy(heapMegabytes),
                         new NativeCopy("REPLICAOF, default settings", "disabled"),
                         new NativeCopy("REPLICAOF, repl-diskless-load swapdb", "swapdb"),
                         new ProcessCopy("redis-replicator", ReplicatorCopier.class, heapMegabytes))
                 .subList(0, Math.min(4, options.number("--ways")));
-        try (LocalDeployment source = servers.start();
-                LocalDeployment target = servers.start()) {
+        try (LocalDeployment source = Servers.STANDALONE.start();
+                LocalDeployment target = Servers.STANDALONE.start()) {
             Results results = new Results(
                     "full-copy",
                     "Each copy process has a heap of " + heapMegabytes + " MB; " + source.serverVersion(),

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 
 /** Runs the contenders of a benchmark alternately, in short rounds. */
 final class InterleavedRounds {
@@ -16,6 +17,16 @@ final class InterleavedRounds {
     /** Runs one round of one contender, and returns its figures. */
     interface Measurement<C> {
         double[] measure(C contender) throws InterruptedException, IOException;
+    }
+
+    /** Runs as many rounds as the options ask for, and returns the figures by the name of each contender. */
+    static <C> Map<String, List<double[]>> runByName(
+            List<C> contenders, Function<C, String> name, Options options, Measurement<C> measurement)
+            throws InterruptedException, IOException {
+        Map<String, List<double[]>> rounds = new LinkedHashMap<>();
+        run(contenders, options.number("--warmups"), options.number("--rounds"), measurement)
+                .forEach((contender, figures) -> rounds.put(name.apply(contender), figures));
+        return rounds;
     }
 
     /**

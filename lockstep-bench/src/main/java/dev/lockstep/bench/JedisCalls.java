@@ -2,7 +2,6 @@ package dev.lockstep.bench;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.AbstractPipeline;
 import redis.clients.jedis.Response;
@@ -15,8 +14,7 @@ import redis.clients.jedis.exceptions.JedisException;
  */
 final class JedisCalls implements Calls {
 
-    private record PendingCall(
-            Response<String> response, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> callback) {}
+    private record PendingCall(Response<String> response, Callback callback) {}
 
     private final UnifiedJedis jedis;
     private final @Nullable AbstractPipeline pipeline;
@@ -45,13 +43,12 @@ final class JedisCalls implements Calls {
     }
 
     @Override
-    public void get(String key, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> callback) {
+    public void get(String key, Callback callback) {
         buffer(new PendingCall(pipeline().get(key), callback));
     }
 
     @Override
-    public void set(
-            String key, String value, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> callback) {
+    public void set(String key, String value, Callback callback) {
         buffer(new PendingCall(pipeline().set(key, value), callback));
     }
 

@@ -42,10 +42,8 @@ public final class KeyByKey {
 
     static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
         Options options = Options.parse(KeyByKey.class, OPTIONS, arguments);
-        // One standalone server: no shards, no replicas.
-        Servers servers = new Servers(0, 0);
-        try (LocalDeployment source = servers.start();
-                LocalDeployment target = servers.start();
+        try (LocalDeployment source = Servers.STANDALONE.start();
+                LocalDeployment target = Servers.STANDALONE.start();
                 Jedis jedis = Servers.jedis(source.primary())) {
             source.primary().command("CONFIG", "SET", "repl-diskless-sync-delay", "0");
             CopyData.MIXED.fill(jedis, options.number("--keys"));
@@ -74,15 +72,12 @@ public final class KeyByKey {
         double initialCpuSeconds = cpuSeconds(source);
         long startNanos = System.nanoTime();
         try (MixedWrites writes = new MixedWrites(source.primary().port(), 500);
-                Sync sync = Sync.from(Servers.deployment(source).build())
-                        .to(Servers.deployment(target).build())
-                        .spool(spool)
-                        .start()) {
-            awaitCaughtUp(sync);
+                Sync sync = Servers.sync(source, target).spool(spool).start()) {
+            Servers.awaitCaughtUp(sync, TIMEOUT);
             long copiedAtNanos = System.nanoTime();
             double cpuAfterCopySeconds = cpuSeconds(source);
             writes.run(options.number("--rate"), options.number("--millis") * 1_000_000L, () -> {});
-            awaitCaughtUp(sync);
+            Servers.awaitCaughtUp(sync, TIMEOUT);
             return new double[] {
                 keys / ((copiedAtNanos - startNanos) / 1e9),
                 cpuAfterCopySeconds - initialCpuSeconds,
@@ -90,13 +85,6 @@ public final class KeyByKey {
             };
         } finally {
             Servers.deleteRecursively(spool);
-        }
-    }
-
-    private static void awaitCaughtUp(Sync sync) throws InterruptedException {
-        if (!sync.awaitInStep(TIMEOUT)) {
-            throw new IllegalStateException(
-                    "Timed out waiting for the target to catch up with the source. Progress: " + sync.progress());
         }
     }
 

@@ -1,5 +1,7 @@
 package dev.lockstep.bench;
 
+import static dev.lockstep.bench.Text.format;
+
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.SampleLoad;
 import dev.lockstep.sync.Sync;
@@ -62,9 +64,8 @@ public final class KeyByKeyLatency {
 
     static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
         Options options = Options.parse(KeyByKeyLatency.class, OPTIONS, arguments);
-        Servers servers = new Servers(0, 0);
-        try (LocalDeployment source = servers.start();
-                LocalDeployment target = servers.start()) {
+        try (LocalDeployment source = Servers.STANDALONE.start();
+                LocalDeployment target = Servers.STANDALONE.start()) {
             return new KeyByKeyLatency(source, target, options).measure(out);
         }
     }
@@ -77,7 +78,7 @@ public final class KeyByKeyLatency {
         }
         Results results = new Results("key-by-key-latency", source.serverVersion(), options, out);
         results.compare(
-                String.format(Locale.ROOT, "%,d commands/s", options.number("--rate")),
+                format("%,d commands/s", options.number("--rate")),
                 COLUMNS,
                 List.of(true, false),
                 withCopy -> withCopy ? "Key by key, with CLIENT TRACKING" : "No sync",
@@ -98,23 +99,13 @@ public final class KeyByKeyLatency {
     private double[] roundWithCopy() throws InterruptedException {
         source.primary()
                 .command("ZADD", SampleLoad.HOT_KEY, Long.toString(System.currentTimeMillis()), TIMESTAMP_MEMBER);
-        try (Sync sync = Sync.from(Servers.deployment(source).build())
-                .to(Servers.deployment(target).build())
-                .pinTarget(false)
-                .start()) {
-            awaitCaughtUp(sync);
+        try (Sync sync = Servers.sync(source, target).pinTarget(false).start()) {
+            Servers.awaitCaughtUp(sync, TIMEOUT);
             double[] lagMillis = new double[callsPerRound(LAG_SAMPLES_PER_SECOND)];
             lagsMillis.add(lagMillis);
             double[] figures = round(lagMillis);
-            awaitCaughtUp(sync);
+            Servers.awaitCaughtUp(sync, TIMEOUT);
             return figures;
-        }
-    }
-
-    private static void awaitCaughtUp(Sync sync) throws InterruptedException {
-        if (!sync.awaitInStep(TIMEOUT)) {
-            throw new IllegalStateException(
-                    "Timed out waiting for the target to catch up with the source. Progress: " + sync.progress());
         }
     }
 

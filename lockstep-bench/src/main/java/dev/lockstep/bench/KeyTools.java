@@ -1,11 +1,12 @@
 package dev.lockstep.bench;
 
+import static dev.lockstep.bench.Text.format;
+
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalServer;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.util.List;
-import java.util.Locale;
 import java.util.Objects;
 import redis.clients.jedis.Jedis;
 
@@ -33,29 +34,6 @@ public final class KeyTools {
             for i = 1, 20 do fields[i] = 'field-' .. i end
             for i = 1, ARGV[1] do fields[2] = i redis.call('HSET', 'hash:' .. i, unpack(fields)) end""";
 
-    /**
-     * Runs a {@code lockstep} subcommand in its own process. {@code verify} is measured through the same interface, although it copies
-     * nothing.
-     */
-    private record Command(String command, List<String> options) implements CopyMethod {
-        @Override
-        public String name() {
-            return "Lockstep";
-        }
-
-        @Override
-        public Cost copy(LocalServer source, LocalServer target) throws IOException, InterruptedException {
-            try (SyncProcess process = new SyncProcess(
-                    command,
-                    LockstepCopy.uri(source),
-                    LockstepCopy.uri(target),
-                    "-Xmx" + HEAP_MEGABYTES + "m",
-                    options)) {
-                return process.awaitEnd();
-            }
-        }
-    }
-
     private KeyTools() {}
 
     public static void main(String... arguments) throws InterruptedException, IOException {
@@ -66,16 +44,14 @@ public final class KeyTools {
         Options options = Options.parse(KeyTools.class, OPTIONS, arguments);
         int keys = options.number("--keys");
         SyncProcess.prepare();
-        // One standalone server: no shards, no replicas.
-        Servers servers = new Servers(0, 0);
-        try (LocalDeployment source = servers.start();
-                LocalDeployment target = servers.start();
+        try (LocalDeployment source = Servers.STANDALONE.start();
+                LocalDeployment target = Servers.STANDALONE.start();
                 Jedis jedis = Servers.jedis(source.primary())) {
             CopyData.COMPRESSIBLE.fill(jedis, keys - keys / 4);
             jedis.eval(FILL_HASHES_SCRIPT, 0, String.valueOf(keys / 4));
             Results results = new Results("key-tools", source.serverVersion(), options, out);
             results.compare(
-                    String.format(Locale.ROOT, "Copy of %,d keys, key by key", keys),
+                    format("Copy of %,d keys, key by key", keys),
                     COLUMNS,
                     withBaseline(PlainKeyTool.Copy.class, "sync", "--way", "key-by-key", "--until-caught-up"),
                     CopyMethod::name,
@@ -84,7 +60,7 @@ public final class KeyTools {
                         return round(method, source.primary(), target.primary(), keys);
                     });
             results.compare(
-                    String.format(Locale.ROOT, "`verify` of %,d keys", keys),
+                    format("`verify` of %,d keys", keys),
                     COLUMNS,
                     withBaseline(PlainKeyTool.Compare.class, "verify"),
                     CopyMethod::name,
@@ -94,7 +70,9 @@ public final class KeyTools {
     }
 
     private static List<CopyMethod> withBaseline(Class<?> plain, String command, String... options) {
-        return List.of(new Command(command, List.of(options)), new ProcessCopy("Plain program", plain, HEAP_MEGABYTES));
+        return List.of(
+                new LockstepCopy(HEAP_MEGABYTES, command, List.of(options)),
+                new ProcessCopy("Plain program", plain, HEAP_MEGABYTES));
     }
 
     private static double[] round(CopyMethod method, LocalServer source, LocalServer target, int keys)

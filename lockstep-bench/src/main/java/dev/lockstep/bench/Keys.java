@@ -19,7 +19,9 @@ final class Keys {
 
     private Keys() {}
 
-    static void fill(Calls calls) {
+    /** Writes all keys by blocking calls. */
+    static void fill(Contender client) {
+        Calls calls = client.calls().apply(1);
         for (String name : NAMES) {
             calls.set(name, VALUE);
         }

@@ -23,8 +23,7 @@ final class LagMonitor {
     LagMonitor(int port, MarkerTimes markers) {
         this.server = new Jedis("127.0.0.1", port);
         this.markers = markers;
-        this.thread = Thread.ofPlatform().daemon().name("bench-lag-" + port).unstarted(this::poll);
-        thread.start();
+        this.thread = Thread.ofPlatform().daemon().name("bench-lag-" + port).start(this::poll);
     }
 
     private void poll() {

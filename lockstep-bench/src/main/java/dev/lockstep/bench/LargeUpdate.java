@@ -1,5 +1,7 @@
 package dev.lockstep.bench;
 
+import static dev.lockstep.bench.Text.format;
+
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.readthrough.CachedDatabase;
@@ -9,7 +11,6 @@ import java.io.PrintStream;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -33,7 +34,7 @@ public final class LargeUpdate {
 
     static void run(PrintStream out, String... arguments) throws SQLException, InterruptedException {
         int rows = Options.parse(LargeUpdate.class, OPTIONS, arguments).number("--rows");
-        try (LocalDeployment redis = new Servers(0, 0).start();
+        try (LocalDeployment redis = Servers.STANDALONE.start();
                 PriceTable table = new PriceTable(rows + 100);
                 Lockstep lockstep = Servers.connect(redis);
                 CachedDatabase database = CachedDatabase.of(lockstep, table.pool())) {
@@ -100,8 +101,7 @@ public final class LargeUpdate {
                 causes.add(more + " × " + cause);
             }
         });
-        return String.format(
-                Locale.ROOT,
+        return format(
                 "| %,d | %.1f | %.2f | %.2f | %s | %d |",
                 count,
                 (commit.join() - startNanos) / 1e9,

@@ -5,7 +5,6 @@ import dev.lockstep.local.LocalDeployment;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.util.Collections;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -41,25 +40,19 @@ public final class Latency {
     }
 
     private void measure(PrintStream out) throws InterruptedException, IOException {
-        Servers servers = new Servers(0, 0);
+        Servers servers = Servers.STANDALONE;
         try (LocalDeployment deployment = servers.start();
                 Lockstep cache = Servers.connect(deployment);
                 OtherClients peers = servers.connectOtherClients(deployment)) {
             out.println("Alternating GET and SET from " + THREADS + " threads, values of 100 bytes, 10,000 keys; "
                     + deployment.serverVersion() + ", " + servers + "; " + options.describeRounds() + ".");
             List<Contender> contenders = peers.withLockstep(cache);
-            // The argument 1 is the number of calls in flight, which gives a blocking adapter.
-            Keys.fill(contenders.getFirst().calls().apply(1));
+            Keys.fill(contenders.getFirst());
             warmUp(contenders);
             int only = options.number("--rate");
             for (int rate : only == 0 ? List.of(1_000, 10_000) : List.of(only)) {
-                Map<String, List<double[]>> rounds = new LinkedHashMap<>();
-                InterleavedRounds.run(
-                                contenders,
-                                options.number("--warmups"),
-                                options.number("--rounds"),
-                                client -> round(client, rate))
-                        .forEach((contender, latencies) -> rounds.put(contender.name(), latencies));
+                Map<String, List<double[]>> rounds = InterleavedRounds.runByName(
+                        contenders, Contender::name, options, client -> round(client, rate));
                 out.print("\n" + new LatencyTable(rate, rounds).markdown());
             }
         } finally {
@@ -71,11 +64,7 @@ public final class Latency {
     private void warmUp(List<Contender> contenders) throws InterruptedException, IOException {
         RoundRunner load = new RoundRunner(options.number("--millis"));
         LoadShape shape = new LoadShape("the warm-up", THREADS, 1, 1);
-        InterleavedRounds.run(
-                contenders,
-                2 * options.number("--warmups"),
-                0,
-                client -> load.run(client, shape).figures());
+        load.warmUp(contenders, shape, 2 * options.number("--warmups"));
     }
 
     private double[] round(Contender contender, int rate) throws InterruptedException {

@@ -1,8 +1,9 @@
 package dev.lockstep.bench;
 
+import static dev.lockstep.bench.Text.format;
+
 import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.stream.DoubleStream;
 
@@ -70,10 +71,5 @@ record LatencyTable(int perSecond, Map<String, List<double[]>> rounds) {
     static double percentile(DoubleStream micros, int perMille) {
         double[] sorted = micros.sorted().toArray();
         return sorted[(int) (((long) sorted.length * perMille - 1) / 1_000)];
-    }
-
-    @SuppressWarnings("AnnotateFormatMethod")
-    private static String format(String pattern, Object... values) {
-        return String.format(Locale.ROOT, pattern, values);
     }
 }

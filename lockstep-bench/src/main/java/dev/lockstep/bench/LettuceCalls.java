@@ -5,7 +5,6 @@ import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
 import io.lettuce.core.cluster.api.sync.RedisClusterCommands;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** Calls through Lettuce's typed API, which Lettuce and Lockstep both offer: all threads share one connection. */
@@ -40,13 +39,12 @@ record LettuceCalls(RedisClusterCommands<String, String> sync, RedisClusterAsync
     }
 
     @Override
-    public void get(String key, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> callback) {
+    public void get(String key, Callback callback) {
         async.get(key).whenComplete(callback);
     }
 
     @Override
-    public void set(
-            String key, String value, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> callback) {
+    public void set(String key, String value, Callback callback) {
         async.set(key, value).whenComplete(callback);
     }
 }

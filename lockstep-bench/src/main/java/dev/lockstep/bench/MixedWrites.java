@@ -36,8 +36,7 @@ final class MixedWrites implements AutoCloseable {
         this.socket = new Socket(InetAddress.getLoopbackAddress(), port);
         socket.setTcpNoDelay(true);
         this.out = socket.getOutputStream();
-        this.replies = Thread.ofPlatform().daemon().name("bench-replies").unstarted(this::discardReplies);
-        replies.start();
+        this.replies = Thread.ofPlatform().daemon().name("bench-replies").start(this::discardReplies);
     }
 
     private void discardReplies() {

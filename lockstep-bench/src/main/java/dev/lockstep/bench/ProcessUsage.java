@@ -26,12 +26,13 @@ record ProcessUsage(long startMillis, long elapsedMillis, long cpuMillis, long p
         long nowMillis = System.currentTimeMillis();
         long cpuNanos =
                 ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class).getProcessCpuTime();
-        Matcher peak = PEAK.matcher(Files.readString(Path.of("/proc/self/status")));
-        return new ProcessUsage(
-                startMillis,
-                nowMillis - startMillis,
-                cpuNanos / 1_000_000,
-                peak.find() ? Long.parseLong(peak.group(1)) : 0);
+        long peakKilobytes = peakKilobytesOf(ProcessHandle.current().pid());
+        return new ProcessUsage(startMillis, nowMillis - startMillis, cpuNanos / 1_000_000, peakKilobytes);
+    }
+
+    static long peakKilobytesOf(long pid) throws IOException {
+        Matcher peak = PEAK.matcher(Files.readString(Path.of("/proc/" + pid + "/status")));
+        return peak.find() ? Long.parseLong(peak.group(1)) : 0;
     }
 
     /** Finds the usage line in the output of a process. */

@@ -70,7 +70,7 @@ public final class PromotionTime {
             throws InterruptedException, IOException {
         target.flushAll();
         Path spool = Files.createTempDirectory("lockstep-bench");
-        try (LocalDeployment source = new Servers(0, 0).start()) {
+        try (LocalDeployment source = Servers.STANDALONE.start()) {
             LocalServer primary = source.primary();
             primary.command("CONFIG", "SET", "repl-diskless-sync-delay", "0");
             for (int first = 1; first <= keys; first += 50_000) {
@@ -80,11 +80,7 @@ public final class PromotionTime {
             Deployment to = Servers.deployment(target).build();
             try (Sync sync = Sync.from(from).to(to).spool(spool).start()) {
                 sync.acceptOrders(Verify.between(from, to), CutOverListener.NONE);
-                if (!sync.awaitInStep(Duration.ofMinutes(10))) {
-                    throw new IllegalStateException(
-                            "Timed out waiting for the target to catch up with the source. Progress: "
-                                    + sync.progress());
-                }
+                Servers.awaitCaughtUp(sync, Duration.ofMinutes(10));
                 primary.kill();
                 if (isRunning) {
                     return promote(to);

@@ -1,7 +1,8 @@
 package dev.lockstep.bench;
 
+import static dev.lockstep.bench.Text.format;
+
 import java.util.List;
-import java.util.Locale;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -33,6 +34,6 @@ record Ratios(List<Double> sorted) {
 
     /** A ratio of all rounds together, followed by the range of the single rounds. */
     String withRange(double ratio) {
-        return String.format(Locale.ROOT, "**%.2f** (%.2f–%.2f)", ratio, sorted.getFirst(), sorted.getLast());
+        return format("**%.2f** (%.2f–%.2f)", ratio, sorted.getFirst(), sorted.getLast());
     }
 }

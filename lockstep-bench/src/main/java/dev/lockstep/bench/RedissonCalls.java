@@ -3,7 +3,6 @@ package dev.lockstep.bench;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 import org.redisson.api.RedissonClient;
 
@@ -31,13 +30,12 @@ record RedissonCalls(RedissonClient redisson) implements Calls {
     }
 
     @Override
-    public void get(String key, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> callback) {
+    public void get(String key, Callback callback) {
         redisson.<String>getBucket(key).getAsync().whenComplete(callback);
     }
 
     @Override
-    public void set(
-            String key, String value, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> callback) {
+    public void set(String key, String value, Callback callback) {
         redisson.<String>getBucket(key)
                 .setAsync(value)
                 .whenComplete((nothing, failure) -> callback.accept(failure == null ? DONE : null, failure));

@@ -1,5 +1,7 @@
 package dev.lockstep.bench;
 
+import static dev.lockstep.bench.Text.format;
+
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
@@ -10,7 +12,6 @@ import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import redis.clients.jedis.Jedis;
@@ -64,7 +65,7 @@ public final class RestoreSpeed {
 
     static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
         Options options = Options.parse(RestoreSpeed.class, OPTIONS, arguments);
-        try (LocalDeployment target = new Servers(0, 0).start();
+        try (LocalDeployment target = Servers.STANDALONE.start();
                 LocalDeployment starting =
                         LocalRedis.standalone().config("appendonly", "yes").start()) {
             RestoreSpeed speed = new RestoreSpeed(target.primary().directory().resolve("backup"), options);
@@ -78,7 +79,7 @@ public final class RestoreSpeed {
                     options,
                     out);
             results.compare(
-                    String.format(Locale.ROOT, "%,d keys, and %,d later writes", speed.keys, writes),
+                    format("%,d keys, and %,d later writes", speed.keys, writes),
                     COLUMNS,
                     List.of(RestoreMethod.values()),
                     method -> method.title,
@@ -91,12 +92,11 @@ public final class RestoreSpeed {
     }
 
     private void backUp(int writes) throws IOException, InterruptedException {
-        try (LocalDeployment source = new Servers(0, 0).start();
+        try (LocalDeployment source = Servers.STANDALONE.start();
                 Jedis jedis = Servers.jedis(source.primary());
                 MixedWrites mixed = new MixedWrites(source.primary().port(), 20_000)) {
             CopyData.TOGETHER.fill(jedis, keys);
             try (BackupProcess backup = BackupProcess.backUp(source.primary().port(), folder, heapMegabytes)) {
-                // awaitRestorePoint() waits until the backup has all writes so far.
                 backup.awaitRestorePoint();
                 mixed.run(RATE, TimeUnit.SECONDS.toNanos(writes) / RATE, () -> {});
                 backup.awaitRestorePoint();

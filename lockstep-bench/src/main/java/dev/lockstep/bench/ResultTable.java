@@ -1,7 +1,8 @@
 package dev.lockstep.bench;
 
+import static dev.lockstep.bench.Text.format;
+
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.stream.IntStream;
 
@@ -21,7 +22,7 @@ record ResultTable(String load, List<Column> columns, Map<String, List<double[]>
     record Column(String name, int decimals, boolean compared) {
 
         private String text(double figure) {
-            return String.format(Locale.ROOT, "%,." + decimals + "f", figure);
+            return format("%,." + decimals + "f", figure);
         }
     }
 

@@ -6,9 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.function.Function;
 import tools.jackson.databind.SerializationFeature;
 import tools.jackson.databind.json.JsonMapper;
@@ -45,10 +43,7 @@ final class Results {
             Function<C, String> name,
             InterleavedRounds.Measurement<C> round)
             throws InterruptedException, IOException {
-        Map<String, List<double[]>> rounds = new LinkedHashMap<>();
-        InterleavedRounds.run(contenders, options.number("--warmups"), options.number("--rounds"), round)
-                .forEach((contender, figures) -> rounds.put(name.apply(contender), figures));
-        add(new ResultTable(load, columns, rounds));
+        add(new ResultTable(load, columns, InterleavedRounds.runByName(contenders, name, options, round)));
     }
 
     /** Prints the table, and keeps it for {@link #write}. */

@@ -1,6 +1,7 @@
 package dev.lockstep.bench;
 
 import com.sun.management.OperatingSystemMXBean;
+import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -10,14 +11,15 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /** Runs benchmark rounds: one load pattern on one client for a given time. */
-final class RoundRunner {
+record RoundRunner(int millis) {
 
-    private final OperatingSystemMXBean process = ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class);
+    private static final OperatingSystemMXBean PROCESS =
+            ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class);
 
-    private final int millis;
-
-    RoundRunner(int millis) {
-        this.millis = millis;
+    /** Runs rounds that are not measured. */
+    void warmUp(List<Contender> contenders, LoadShape shape, int rounds) throws InterruptedException, IOException {
+        InterleavedRounds.run(
+                contenders, rounds, 0, contender -> run(contender, shape).figures());
     }
 
     /** @throws IllegalStateException if any call failed or got a wrong reply: then there is nothing to compare */
@@ -32,7 +34,7 @@ final class RoundRunner {
             threads.add(Thread.ofPlatform().name("bench-" + i).unstarted(worker));
         }
         long serverBeforeNanos = serverCpuNanos();
-        long clientBeforeNanos = process.getProcessCpuTime();
+        long clientBeforeNanos = PROCESS.getProcessCpuTime();
         long startNanos = System.nanoTime();
         threads.forEach(Thread::start);
         Thread.sleep(millis);
@@ -41,7 +43,7 @@ final class RoundRunner {
             thread.join();
         }
         long nanos = System.nanoTime() - startNanos;
-        long clientCpuNanos = process.getProcessCpuTime() - clientBeforeNanos;
+        long clientCpuNanos = PROCESS.getProcessCpuTime() - clientBeforeNanos;
         long serverCpuNanos = serverCpuNanos() - serverBeforeNanos;
         Throwable cause = failure.get();
         if (cause != null) {

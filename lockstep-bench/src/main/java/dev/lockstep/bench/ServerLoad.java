@@ -1,5 +1,7 @@
 package dev.lockstep.bench;
 
+import static dev.lockstep.bench.Text.format;
+
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -10,7 +12,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 
 /**
@@ -52,15 +53,14 @@ public final class ServerLoad {
             String situation, String server, int clients, long connections, double commands, double infos, double cpu) {
 
         private String markdown() {
-            return String.format(
-                    Locale.ROOT,
+            return format(
                     "| %s | %s | %d | %d | %,.0f | %s | %.1f |",
                     situation,
                     server,
                     clients,
                     connections,
                     commands,
-                    Double.isNaN(infos) ? "" : String.format(Locale.ROOT, "%,.0f", infos),
+                    Double.isNaN(infos) ? "" : format("%,.0f", infos),
                     cpu);
         }
     }

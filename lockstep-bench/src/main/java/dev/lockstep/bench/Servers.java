@@ -4,6 +4,8 @@ import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.sync.Sync;
+import dev.lockstep.sync.SyncSettings;
 import dev.lockstep.topology.Deployment;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -20,6 +22,8 @@ import redis.clients.jedis.Jedis;
  * @param replicas of each primary; 0 without shards means one server without Sentinel
  */
 record Servers(int shards, int replicas) {
+
+    static final Servers STANDALONE = new Servers(0, 0);
 
     boolean isCluster() {
         return shards > 0;
@@ -68,6 +72,18 @@ record Servers(int shards, int replicas) {
             }
         } catch (IOException e) {
             System.err.println("Cannot delete " + folder + ": " + e);
+        }
+    }
+
+    /** The settings of a copy between these servers. */
+    static SyncSettings sync(LocalDeployment source, LocalDeployment target) {
+        return Sync.from(deployment(source).build()).to(deployment(target).build());
+    }
+
+    static void awaitCaughtUp(Sync sync, Duration timeout) throws InterruptedException {
+        if (!sync.awaitInStep(timeout)) {
+            throw new IllegalStateException(
+                    "Timed out waiting for the target to catch up with the source. Progress: " + sync.progress());
         }
     }
 

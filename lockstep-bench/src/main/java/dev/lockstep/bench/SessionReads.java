@@ -26,9 +26,9 @@ public final class SessionReads {
 
     public static void main(String... arguments) throws InterruptedException, IOException {
         Options options = Options.parse(SessionReads.class, Options.roundSpecs(9, 1_000, 4), arguments);
-        RedisClient client = RedisClient.create();
         Servers servers = new Servers(0, 2);
-        try (LocalDeployment redis = servers.start();
+        try (RedisClient client = RedisClient.create();
+                LocalDeployment redis = servers.start();
                 Lockstep cache = Lockstep.connect(redis.uri());
                 StatefulRedisMasterReplicaConnection<String, String> replicas =
                         MasterReplica.connect(client, StringCodec.UTF8, RedisURI.create(redis.uri()));
@@ -47,7 +47,7 @@ public final class SessionReads {
                     LettuceCalls.contender("Lockstep, session()", cache.session()),
                     LettuceCalls.contender("Lettuce, primary only", primary.sync(), primary.async()),
                     LettuceCalls.contender("Lockstep, primary()", cache.primary()));
-            Keys.fill(contenders.getFirst().calls().apply(1));
+            Keys.fill(contenders.getFirst());
             RoundRunner load = new RoundRunner(options.number("--millis"));
             for (LoadShape shape : LoadShape.ALL) {
                 LoadShape readHeavy = shape.writingEvery(WRITE_EVERY);
@@ -59,8 +59,6 @@ public final class SessionReads {
                         contender -> measureRound(load, contender, readHeavy, redis.primary()));
             }
             results.write();
-        } finally {
-            client.shutdown();
         }
     }
 

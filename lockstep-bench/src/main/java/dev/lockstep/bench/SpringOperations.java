@@ -9,6 +9,7 @@ import static dev.lockstep.bench.SpringWorkload.sessionRequest;
 import static dev.lockstep.bench.SpringWorkload.set;
 import static dev.lockstep.bench.SpringWorkload.transaction;
 import static dev.lockstep.bench.SpringWorkload.workers;
+import static dev.lockstep.bench.Text.format;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -20,7 +21,6 @@ import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -138,7 +138,6 @@ public final class SpringOperations {
     private static LocalDeployment start(Target target, int shards) {
         LocalRedis plan = switch (target) {
             case LOCAL, DISTANT, TLS ->
-                // links() puts a proxy before the server, which distance() later uses to add latency.
                 LocalRedis.standalone().links(target == Target.DISTANT).tls(target == Target.TLS);
             case CLUSTER -> LocalRedis.cluster().replicas(0);
             // Startup waits half the node timeout for each replica, so the timeout is short at first.
@@ -219,8 +218,7 @@ public final class SpringOperations {
                 .stream()
                 .map(rounds -> rounds.stream().map(round -> round[0]).toList())
                 .toList();
-        return String.format(
-                Locale.ROOT,
+        return format(
                 "| %s | %,.0f | %,.0f | %s |",
                 name,
                 Ratios.median(micros.get(0).stream()),

@@ -1,10 +1,11 @@
 package dev.lockstep.bench;
 
+import static dev.lockstep.bench.Text.format;
+
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -41,24 +42,19 @@ record SpringWorkload(String name, Function<SpringContender, Operation> setUp) {
 
     private static final String KEY = "key";
 
-    private static SpringWorkload of(String format, int size, Function<StringRedisTemplate, Operation> setUp) {
-        return new SpringWorkload(formatName(format, size), application -> setUp.apply(application.redis));
-    }
-
-    private static String formatName(String format, int size) {
-        return String.format(Locale.ROOT, format, size);
+    private static SpringWorkload of(String name, Function<StringRedisTemplate, Operation> setUp) {
+        return new SpringWorkload(name, application -> setUp.apply(application.redis));
     }
 
     static SpringWorkload transaction(int size) {
         return of(
-                "`MULTI` of %,d `SET`s",
-                size, redis -> () -> expect(size, redis.execute(inSession(() -> multi(redis, size)))));
+                format("`MULTI` of %,d `SET`s", size),
+                redis -> () -> expect(size, redis.execute(inSession(() -> multi(redis, size)))));
     }
 
     static SpringWorkload checkAndSet() {
         return of(
-                "`WATCH`, `GET`, and `MULTI` of %d `SET`",
-                1,
+                "`WATCH`, `GET`, and `MULTI` of 1 `SET`",
                 redis -> () -> expect(1, redis.execute(inSession(() -> {
                     redis.watch("k0");
                     redis.opsForValue().get("k0");
@@ -67,12 +63,13 @@ record SpringWorkload(String name, Function<SpringContender, Operation> setUp) {
     }
 
     static SpringWorkload pipelinedTransactions(int size) {
-        return of("%,d transactions in a pipeline", size, redis -> pipelined(redis, size, i -> multi(redis, 2)));
+        return of(
+                format("%,d transactions in a pipeline", size), redis -> pipelined(redis, size, i -> multi(redis, 2)));
     }
 
     /** Concurrent queue consumers. Each takes 20 jobs from a prefilled list, and spends up to 20 ms on a job. */
     static SpringWorkload workers(int count) {
-        return new SpringWorkload(formatName("%,d `BLPOP` workers", count), application -> {
+        return new SpringWorkload(format("%,d `BLPOP` workers", count), application -> {
             var lists = application.redis.opsForList();
             List<Callable<Integer>> workers = IntStream.range(0, count)
                     .<Callable<Integer>>mapToObj(worker -> () -> {
@@ -93,18 +90,17 @@ record SpringWorkload(String name, Function<SpringContender, Operation> setUp) {
     }
 
     static SpringWorkload hash(int size) {
-        return of(
-                "`HGETALL` of %,d",
-                size, redis -> {
-                    redis.opsForHash().putAll(KEY, entries(size));
-                    return () -> expect(size, redis.opsForHash().entries(KEY).keySet());
-                });
+        return of(format("`HGETALL` of %,d", size), redis -> {
+            redis.opsForHash().putAll(KEY, entries(size));
+            return () -> expect(size, redis.opsForHash().entries(KEY).keySet());
+        });
     }
 
     static SpringWorkload set(int bytes) {
         String value = "v".repeat(bytes);
         return of(
-                "`SET` of %,d bytes", bytes, redis -> () -> redis.opsForValue().set(KEY, value));
+                format("`SET` of %,d bytes", bytes),
+                redis -> () -> redis.opsForValue().set(KEY, value));
     }
 
     static SpringWorkload cacheMiss(boolean sync) {
@@ -142,69 +138,52 @@ record SpringWorkload(String name, Function<SpringContender, Operation> setUp) {
                 .collect(Collectors.toSet());
         RedisScript<Long> script = RedisScript.of("return #ARGV", Long.class);
         return List.of(
+                of(format("`MSET`, `MGET` and `DEL` of %,d", size), redis -> () -> {
+                    redis.opsForValue().multiSet(entries);
+                    expect(size, redis.opsForValue().multiGet(keys));
+                    redis.delete(keys);
+                }),
+                of(format("`HMSET` and `HGETALL` of %,d", size), redis -> () -> {
+                    redis.opsForHash().putAll(KEY, entries);
+                    expect(size, redis.opsForHash().entries(KEY).keySet());
+                }),
+                of(format("`RPUSH` and `LPOP` of %,d", size), redis -> () -> {
+                    redis.opsForList().rightPushAll(KEY, keys);
+                    expect(size, redis.opsForList().leftPop(KEY, size));
+                }),
+                of(format("`SADD` and `SMEMBERS` of %,d", size), redis -> () -> {
+                    redis.opsForSet().add(KEY, members);
+                    expect(size, redis.opsForSet().members(KEY));
+                }),
+                of(format("`ZADD` and `ZRANGE` of %,d", size), redis -> () -> {
+                    redis.opsForZSet().add(KEY, scored);
+                    expect(size, redis.opsForZSet().rangeWithScores(KEY, 0, -1));
+                }),
+                of(format("`XRANGE` of %,d", size), redis -> {
+                    redis.delete(KEY);
+                    keys.forEach(field -> redis.opsForStream().add(KEY, Map.of(field, SpringContender.VALUE)));
+                    return () -> expect(size, redis.opsForStream().range(KEY, Range.unbounded()));
+                }),
+                of(format("`GEOPOS` of %,d", size), redis -> {
+                    keys.forEach(member -> redis.opsForGeo().add(KEY, new Point(13, 52), member));
+                    return () -> expect(size, redis.opsForGeo().position(KEY, members));
+                }),
                 of(
-                        "`MSET`, `MGET` and `DEL` of %,d",
-                        size, redis -> () -> {
-                            redis.opsForValue().multiSet(entries);
-                            expect(size, redis.opsForValue().multiGet(keys));
-                            redis.delete(keys);
-                        }),
+                        format("`PFADD` of %,d", size),
+                        redis -> () -> redis.opsForHyperLogLog().add(KEY, members)),
                 of(
-                        "`HMSET` and `HGETALL` of %,d",
-                        size, redis -> () -> {
-                            redis.opsForHash().putAll(KEY, entries);
-                            expect(size, redis.opsForHash().entries(KEY).keySet());
-                        }),
+                        format("A script with %,d arguments", size),
+                        redis -> () -> redis.execute(script, List.of(KEY), (Object[]) members)),
+                of(format("`SCAN` of %,d", size), redis -> {
+                    redis.opsForValue().multiSet(entries);
+                    return () -> {
+                        try (var cursor = redis.scan(ScanOptions.NONE)) {
+                            expect(size, cursor.stream().collect(Collectors.toSet()));
+                        }
+                    };
+                }),
                 of(
-                        "`RPUSH` and `LPOP` of %,d",
-                        size, redis -> () -> {
-                            redis.opsForList().rightPushAll(KEY, keys);
-                            expect(size, redis.opsForList().leftPop(KEY, size));
-                        }),
-                of(
-                        "`SADD` and `SMEMBERS` of %,d",
-                        size, redis -> () -> {
-                            redis.opsForSet().add(KEY, members);
-                            expect(size, redis.opsForSet().members(KEY));
-                        }),
-                of(
-                        "`ZADD` and `ZRANGE` of %,d",
-                        size, redis -> () -> {
-                            redis.opsForZSet().add(KEY, scored);
-                            expect(size, redis.opsForZSet().rangeWithScores(KEY, 0, -1));
-                        }),
-                of(
-                        "`XRANGE` of %,d",
-                        size, redis -> {
-                            redis.delete(KEY);
-                            keys.forEach(field -> redis.opsForStream().add(KEY, Map.of(field, SpringContender.VALUE)));
-                            return () -> expect(size, redis.opsForStream().range(KEY, Range.unbounded()));
-                        }),
-                of(
-                        "`GEOPOS` of %,d",
-                        size, redis -> {
-                            keys.forEach(member -> redis.opsForGeo().add(KEY, new Point(13, 52), member));
-                            return () -> expect(size, redis.opsForGeo().position(KEY, members));
-                        }),
-                of(
-                        "`PFADD` of %,d",
-                        size, redis -> () -> redis.opsForHyperLogLog().add(KEY, members)),
-                of(
-                        "A script with %,d arguments",
-                        size, redis -> () -> redis.execute(script, List.of(KEY), (Object[]) members)),
-                of(
-                        "`SCAN` of %,d",
-                        size, redis -> {
-                            redis.opsForValue().multiSet(entries);
-                            return () -> {
-                                try (var cursor = redis.scan(ScanOptions.NONE)) {
-                                    expect(size, cursor.stream().collect(Collectors.toSet()));
-                                }
-                            };
-                        }),
-                of(
-                        "A pipeline of %,d `SET`s",
-                        size,
+                        format("A pipeline of %,d `SET`s", size),
                         redis -> pipelined(
                                 redis, size, i -> redis.opsForValue().set(keys.get(i), SpringContender.VALUE))));
     }

@@ -9,6 +9,7 @@ import io.lettuce.core.cluster.SlotHash;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
@@ -52,7 +53,6 @@ public final class SwitchoverGap {
     public static void main(String[] args) throws InterruptedException {
         int switchovers = args.length == 0 ? 20 : Integer.parseInt(args[0]);
         boolean cluster = args.length > 1 && args[1].equals("cluster");
-        // quickDemotion() makes the sentinels turn a former primary into a replica sooner.
         LocalRedis plan = cluster
                 ? LocalRedis.cluster().shards(3).replicas(1)
                 : LocalRedis.sentinel().replicas(2).quickDemotion(true);
@@ -146,8 +146,7 @@ public final class SwitchoverGap {
     }
 
     private void printSummary() {
-        Set<String> lost = ConcurrentHashMap.newKeySet();
-        lost.addAll(acknowledged);
+        Set<String> lost = new HashSet<>(acknowledged);
         lost.removeAll(cache.primary().sync().smembers(KEY));
         System.out.printf(
                 Locale.ROOT,

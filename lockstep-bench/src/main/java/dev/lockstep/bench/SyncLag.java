@@ -1,5 +1,7 @@
 package dev.lockstep.bench;
 
+import static dev.lockstep.bench.Text.format;
+
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalServer;
 import java.io.IOException;
@@ -10,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.LongToDoubleFunction;
 import org.HdrHistogram.Histogram;
 
 /**
@@ -60,10 +63,9 @@ public final class SyncLag {
 
     static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
         Options options = Options.parse(SyncLag.class, OPTIONS, arguments);
-        Servers servers = new Servers(0, 0);
-        try (LocalDeployment source = servers.start();
-                LocalDeployment replica = servers.start();
-                LocalDeployment target = servers.start()) {
+        try (LocalDeployment source = Servers.STANDALONE.start();
+                LocalDeployment replica = Servers.STANDALONE.start();
+                LocalDeployment target = Servers.STANDALONE.start()) {
             Results results = new Results(
                     "sync-lag",
                     "The sync process has a heap of " + options.number("--heap") + " MB; " + source.serverVersion(),
@@ -112,7 +114,7 @@ public final class SyncLag {
                     .forEach((name, figures) -> rounds.computeIfAbsent(name, any -> new ArrayList<>())
                             .add(figures));
         }
-        return new ResultTable(String.format(java.util.Locale.ROOT, "%,d writes/s", rate), COLUMNS, rounds);
+        return new ResultTable(format("%,d writes/s", rate), COLUMNS, rounds);
     }
 
     private Map<String, double[]> round(int rate, int millis) throws IOException {
@@ -141,6 +143,8 @@ public final class SyncLag {
             }
         }
         double seconds = (System.nanoTime() - startNanos) / 1e9;
+        LongToDoubleFunction cpuPercent =
+                pid -> 100 * (Servers.cpuSeconds(pid) - initialCpuSeconds.getOrDefault(pid, 0.0)) / seconds;
         Map<String, double[]> figures = new LinkedHashMap<>();
         for (int i = 0; i < caughtUpAtNanos.length; i++) {
             Follower follower = followers.get(i);
@@ -151,14 +155,8 @@ public final class SyncLag {
                 lags.getValueAtPercentile(99) / 1e6,
                 lags.getMaxValue() / 1e6,
                 (caughtUpAtNanos[i] - writesEndedAtNanos) / 1e6,
-                100
-                        * (Servers.cpuSeconds(follower.serverPid())
-                                - initialCpuSeconds.getOrDefault(follower.serverPid(), 0.0))
-                        / seconds,
-                100
-                        * (Servers.cpuSeconds(follower.copierPid())
-                                - initialCpuSeconds.getOrDefault(follower.copierPid(), 0.0))
-                        / seconds
+                cpuPercent.applyAsDouble(follower.serverPid()),
+                cpuPercent.applyAsDouble(follower.copierPid())
             });
         }
         return figures;

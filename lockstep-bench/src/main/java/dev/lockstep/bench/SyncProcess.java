@@ -10,8 +10,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
@@ -22,7 +20,6 @@ final class SyncProcess implements AutoCloseable {
 
     private static final long TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(10);
     private static final long POLL_MILLIS = 50;
-    private static final Pattern PEAK = Pattern.compile("VmHWM:\\s*(\\d+) kB");
 
     /** Linux counts processor time in hundredths of a second. */
     private static final double TICKS_PER_SECOND = 100;
@@ -32,12 +29,10 @@ final class SyncProcess implements AutoCloseable {
     private final long startedAtNanos = System.nanoTime();
     private final Process process;
 
-    /** @param jvmOptions options of the JVM, beside the launcher's */
-    SyncProcess(String source, String target, String jvmOptions, String... extraArguments) throws IOException {
-        this("sync", source, target, jvmOptions, List.of(extraArguments));
-    }
-
-    /** @param name {@code sync} or {@code verify} */
+    /**
+     * @param name {@code sync} or {@code verify}
+     * @param jvmOptions options of the JVM, beside the launcher's
+     */
     SyncProcess(String name, String source, String target, String jvmOptions, List<String> extraArguments)
             throws IOException {
         List<String> command = new ArrayList<>(List.of(launcher(), name, "--from", source, "--to", target));
@@ -54,7 +49,7 @@ final class SyncProcess implements AutoCloseable {
     /** Starts sync, and returns when all shards are live, that is, have caught up with the source. */
     static SyncProcess startAndAwaitLive(LocalDeployment source, LocalDeployment target, String jvmOptions)
             throws IOException, InterruptedException {
-        SyncProcess sync = new SyncProcess(source.uri(), target.uri(), jvmOptions);
+        SyncProcess sync = new SyncProcess("sync", source.uri(), target.uri(), jvmOptions, List.of());
         try {
             sync.awaitLive(source.primaries().size());
             return sync;
@@ -141,8 +136,7 @@ final class SyncProcess implements AutoCloseable {
     /** The process's peak resident memory so far; 0 once it has exited. */
     double peakMegabytes() {
         try {
-            Matcher peak = PEAK.matcher(Files.readString(Path.of("/proc/" + pid() + "/status")));
-            return peak.find() ? Long.parseLong(peak.group(1)) / 1024.0 : 0;
+            return ProcessUsage.peakKilobytesOf(pid()) / 1024.0;
         } catch (IOException ended) {
             return 0;
         }

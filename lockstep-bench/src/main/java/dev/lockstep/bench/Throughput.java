@@ -50,15 +50,10 @@ public final class Throughput {
                     options,
                     out);
             List<Contender> contenders = peers.withLockstep(cache);
-            // The argument is the window: the number of calls in flight per thread. 1 means blocking calls.
-            Keys.fill(contenders.getFirst().calls().apply(1));
+            Keys.fill(contenders.getFirst());
             RoundRunner load = new RoundRunner(options.number("--millis"));
             // Warm up under the busiest load: with a single caller, the JIT compiler would take minutes.
-            InterleavedRounds.run(
-                    contenders,
-                    options.number("--warmups"),
-                    0,
-                    contender -> load.run(contender, LoadShape.BUSIEST).figures());
+            load.warmUp(contenders, LoadShape.BUSIEST, options.number("--warmups"));
             List<Contender> withBatches = new ArrayList<>(contenders);
             withBatches.add(1, new Contender("Lockstep, batched", window -> new BatchCalls(cache.primary(), window)));
             for (LoadShape shape : LoadShape.forServers(servers, options.number("--shape"))) {
