@@ -76,7 +76,7 @@ public final class DatabasePair implements AutoCloseable {
     private static LocalDatabase mysql(Path program, int id, String... options) {
         List<String> allOptions = new ArrayList<>(List.of("--server-id=" + id, "--log-bin=log", "--binlog-format=row"));
         allOptions.addAll(List.of(options));
-        return MysqlServer.forBinary(program, allOptions);
+        return new MysqlServer(program, allOptions);
     }
 
     private DatabasePair initOrClose(Consumer<DatabasePair> step) {
@@ -176,8 +176,8 @@ public final class DatabasePair implements AutoCloseable {
             // MySQL starts replicating at the current binlog position, so the old primary must follow before the
             // promotion. PostgreSQL follows after it, by restarting.
             if (oldPrimary.isMysql()) {
-                oldPrimary.follow(
-                        newPrimary); // open connections may commit on the new primary as soon as it is promoted
+                // Open connections may commit on the new primary as soon as it is promoted.
+                oldPrimary.follow(newPrimary);
             }
             newPrimary.takeOver();
             Runnable swapRoles = () -> {
@@ -191,8 +191,8 @@ public final class DatabasePair implements AutoCloseable {
             if (oldPrimary.isMysql()) {
                 swapRoles.run();
             } else {
-                disconnectDuring(
-                        primaryForwarders, swapRoles); // or new connections would reach the restarted old primary
+                // Disconnect, or new connections would reach the restarted old primary.
+                disconnectDuring(primaryForwarders, swapRoles);
             }
         });
     }

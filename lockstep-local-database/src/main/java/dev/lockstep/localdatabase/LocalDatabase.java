@@ -26,7 +26,7 @@ public abstract sealed class LocalDatabase implements AutoCloseable permits Post
 
     /** Starts MariaDB or MySQL, as {@code .ci/servers} unpacks them, with options such as {@code --log-bin}. */
     public static LocalDatabase of(Path program, String... options) {
-        return installAndStart(MysqlServer.forBinary(program, List.of(options)));
+        return installAndStart(new MysqlServer(program, List.of(options)));
     }
 
     private static LocalDatabase installAndStart(LocalDatabase server) {

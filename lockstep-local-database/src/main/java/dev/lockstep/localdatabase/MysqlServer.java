@@ -31,16 +31,7 @@ final class MysqlServer extends LocalDatabase {
     private final boolean driverRequiresTls;
     private @Nullable Process process;
 
-    private MysqlServer(Path program, List<String> options, boolean mariaDb, boolean driverRequiresTls) {
-        // The signal with which leftover processes are ended at cleanup.
-        super(new ServerWorkspace("KILL"));
-        this.program = program;
-        this.options = options;
-        this.mariaDb = mariaDb;
-        this.driverRequiresTls = driverRequiresTls;
-    }
-
-    static MysqlServer forBinary(Path program, List<String> options) {
+    MysqlServer(Path program, List<String> options) {
         if (!Files.isExecutable(program) || !Files.isDirectory(program.resolveSibling("root"))) {
             throw new IllegalArgumentException(program + " is not a MySQL or MariaDB binary installed by .ci/servers."
                     + " Run `.ci/servers DIR mariadb-10.11`, and pass the path that it prints.");
@@ -55,7 +46,12 @@ final class MysqlServer extends LocalDatabase {
                             + (mariaDb ? "org.mariadb.jdbc:mariadb-java-client." : "com.mysql:mysql-connector-j."),
                     e);
         }
-        return new MysqlServer(program.toAbsolutePath(), options, mariaDb, mariaDb && driver.getMajorVersion() >= 4);
+        // The signal with which leftover processes are ended at cleanup.
+        super(new ServerWorkspace("KILL"));
+        this.program = program.toAbsolutePath();
+        this.options = options;
+        this.mariaDb = mariaDb;
+        this.driverRequiresTls = mariaDb && driver.getMajorVersion() >= 4;
     }
 
     /** MariaDB Connector/J demands TLS by default since 4.0, and this server has no certificate that it would trust. */
@@ -96,8 +92,8 @@ final class MysqlServer extends LocalDatabase {
                 program.toString(),
                 "--user=" + System.getProperty("user.name"),
                 "--datadir=" + workspace.file("data"),
-                "--tmpdir="
-                        + workspace.file(""), // at its start a server removes the temporary tables that it finds there
+                // At its start, a server removes the temporary tables that it finds there.
+                "--tmpdir=" + workspace.file(""),
                 "--innodb-flush-log-at-trx-commit=2",
                 "--sync-binlog=0"));
         if (mariaDb) {

@@ -6,11 +6,11 @@ import java.util.BitSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
-import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -235,28 +235,11 @@ final class Cluster {
                                 entry.id().equals(id(owner)) && entry.slots().get(slot)));
     }
 
-    /** The slots that this node reports as its own. */
-    static BitSet ownedBy(LocalServer node, Map<LocalServer, List<ClusterNode>> views) {
-        return selfReportedSlots(node, views, ClusterNode::slots);
-    }
-
-    /** The slots that this node reports as importing or migrating. */
-    static BitSet movingSlotsOf(LocalServer node, Map<LocalServer, List<ClusterNode>> views) {
-        return selfReportedSlots(node, views, ClusterNode::moving);
-    }
-
-    private static BitSet selfReportedSlots(
-            LocalServer node, Map<LocalServer, List<ClusterNode>> views, Function<ClusterNode, BitSet> slotsOf) {
+    /** What this node reports about itself; empty if it did not answer. */
+    static Optional<ClusterNode> ownEntry(LocalServer node, Map<LocalServer, List<ClusterNode>> views) {
         return views.getOrDefault(node, List.of()).stream()
                 .filter(ClusterNode::isMyself)
-                .map(slotsOf)
-                .findFirst()
-                .orElseGet(BitSet::new);
-    }
-
-    /** Whether this node says that it is a primary. */
-    static boolean isPrimary(LocalServer node, Map<LocalServer, List<ClusterNode>> views) {
-        return views.getOrDefault(node, List.of()).stream().anyMatch(entry -> entry.isMyself() && entry.isPrimary());
+                .findFirst();
     }
 
     private @Nullable LocalServer byPort(int port) {

@@ -4,19 +4,11 @@ import java.time.Duration;
 import java.util.function.BooleanSupplier;
 
 /** A point in time until which a condition is polled. */
-final class Deadline {
+record Deadline(Duration timeout, long endNanos) {
     private static final long POLL_INTERVAL_MILLIS = 5;
 
-    private final Duration timeout;
-    private final long endNanos;
-
-    private Deadline(Duration timeout) {
-        this.timeout = timeout;
-        this.endNanos = System.nanoTime() + timeout.toNanos();
-    }
-
     static Deadline after(Duration timeout) {
-        return new Deadline(timeout);
+        return new Deadline(timeout, System.nanoTime() + timeout.toNanos());
     }
 
     boolean isExpired() {

@@ -20,7 +20,6 @@ import org.jspecify.annotations.Nullable;
 final class EndpointRelay implements ProxyConnection {
     private static final long RECONNECT_DELAY_NANOS = Duration.ofMillis(100).toNanos();
 
-    /** The event loop that owns this connection, and calls {@code pump} when a socket is ready or a reconnect is due. */
     private final NodeProxy proxy;
 
     private final Supplier<LocalServer> nextServer;

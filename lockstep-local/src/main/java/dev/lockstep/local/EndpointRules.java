@@ -65,10 +65,6 @@ final class EndpointRules implements AutoCloseable {
                 || !infoRewriters.isEmpty();
     }
 
-    Frame upstreamError() {
-        return Frame.error(upstreamError);
-    }
-
     boolean disconnectsOn(Request request) {
         return disconnectingCommands.contains(request.name())
                 || disconnectingCommands.contains(request.nameWithSubcommand());

@@ -566,8 +566,8 @@ public final class LocalDeployment implements AutoCloseable {
         shutDown();
         try {
             Runtime.getRuntime().removeShutdownHook(shutdownHook);
-        } catch (IllegalStateException e) {
-            Objects.requireNonNull(e); // ignored: the JVM is already shutting down
+        } catch (IllegalStateException _) {
+            // The JVM is already shutting down.
         }
     }
 

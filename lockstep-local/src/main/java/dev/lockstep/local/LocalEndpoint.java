@@ -31,9 +31,7 @@ import java.util.stream.Stream;
  */
 public final class LocalEndpoint implements AutoCloseable {
     private final EndpointRules rules;
-    /** Reserves the endpoint's port. */
     private final PortLease lease;
-    /** The single-threaded NIO loop that listens on the port and serves all connections. */
     private final NodeProxy proxy;
     /** The network fault settings that a {@code Relay} requires. The endpoint never sets any. */
     private final Link link = new Link("endpoint", () -> {});
@@ -131,7 +129,7 @@ public final class LocalEndpoint implements AutoCloseable {
         accepted.incrementAndGet();
         return rules.parsesCommands()
                 ? new EndpointRelay(client, owningProxy, rules, this::nextServer)
-                : Relay.open(
+                : new Relay(
                         client,
                         nextServer().port(),
                         new LinkConnection(link, client.socket().getPort(), owningProxy),
@@ -181,7 +179,6 @@ public final class LocalEndpoint implements AutoCloseable {
      */
     public void moveTo(List<LocalServer> servers) {
         List<LocalServer> chosen = validateServers(servers);
-        // runAndRefresh() runs the task on the proxy's thread, and waits for it.
         proxy.runAndRefresh(() -> {
             this.servers = chosen;
             for (ProxyConnection connection : proxy.connections()) {

@@ -29,7 +29,6 @@ public final class LocalProcess implements AutoCloseable {
      */
     public static LocalProcess start(Function<Path, List<String>> command) {
         Path folder = LocalDeployment.temporaryFolder();
-        // The reaper kills the process and removes the temporary folder, on close or when this JVM dies.
         ProcessReaper reaper = new ProcessReaper(folder, true);
         try {
             Files.createDirectory(

@@ -37,7 +37,6 @@ public final class LocalServer {
 
     private final ServerSpec spec;
     private final ServerBinary binary;
-    /** Kills the server's process if this JVM dies. */
     private final ProcessReaper reaper;
     /**
      * The proxies that inject network faults on the announced ports; empty if the deployment has none. They listen only while the process

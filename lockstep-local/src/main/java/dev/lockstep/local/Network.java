@@ -41,7 +41,7 @@ final class Network implements AutoCloseable {
     /** Whether this machine has more loopback addresses than 127.0.0.1. */
     static boolean hasSourceAddresses() {
         try (Socket probe = new Socket()) {
-            probe.bind(new InetSocketAddress(InetAddress.getByAddress(new byte[] {127, 0, 1, 2}), 0));
+            probe.bind(new InetSocketAddress(InetAddress.ofLiteral("127.0.1.2"), 0));
             return true;
         } catch (IOException _) {
             return false;
@@ -76,7 +76,7 @@ final class Network implements AutoCloseable {
                 ? _ -> {}
                 : new ReplicaHandshake(
                         port -> connection.moveTo(link(namesByPort.getOrDefault(port, APPLICATION), server)));
-        return Relay.open(caller, targetPort, connection, observer, proxy);
+        return new Relay(caller, targetPort, connection, observer, proxy);
     }
 
     private Link linkOf(String server, SocketChannel caller) {

@@ -58,8 +58,7 @@ final class NodeProxy implements AutoCloseable {
     NodeProxy(String server, int port, ConnectionFactory connectionFactory) throws IOException {
         this.port = port;
         this.connectionFactory = connectionFactory;
-        thread = Thread.ofPlatform().name("lockstep-proxy-" + server).daemon().unstarted(this::run);
-        thread.start();
+        thread = Thread.ofPlatform().name("lockstep-proxy-" + server).daemon().start(this::run);
     }
 
     void open() throws IOException {

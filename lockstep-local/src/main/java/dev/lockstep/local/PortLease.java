@@ -4,7 +4,6 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
-import java.net.UnknownHostException;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -19,7 +18,7 @@ import java.util.concurrent.ThreadLocalRandom;
  *
  * <p>Free ports are chosen below the operating system's ephemeral port range.
  */
-final class PortLease implements AutoCloseable {
+record PortLease(int port, Socket holder) implements AutoCloseable {
     /** The offset of a cluster node's bus port from its data port, on servers that cannot configure the bus port. */
     static final int BUS_PORT_OFFSET = 10_000;
 
@@ -31,20 +30,8 @@ final class PortLease implements AutoCloseable {
     /** The randomly chosen ports of this JVM, on systems where no socket can reserve them. */
     private static final Set<Integer> CHOSEN_PORTS = ConcurrentHashMap.newKeySet();
 
-    private final int port;
-    private final Socket holder;
-
-    private PortLease(int port, Socket holder) {
-        this.port = port;
-        this.holder = holder;
-    }
-
     static InetSocketAddress loopback(int port) {
-        try {
-            return new InetSocketAddress(InetAddress.getByAddress(new byte[] {127, 0, 0, 1}), port);
-        } catch (UnknownHostException e) {
-            throw new IllegalStateException(e); // four bytes are always an address
-        }
+        return new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), port);
     }
 
     static PortLease any() {
@@ -126,10 +113,6 @@ final class PortLease implements AutoCloseable {
             holder.close(); // on other systems, a server could not listen beside it
         }
         return new PortLease(port, holder);
-    }
-
-    int port() {
-        return port;
     }
 
     @Override

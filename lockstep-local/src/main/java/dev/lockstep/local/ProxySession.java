@@ -5,7 +5,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
+import java.util.SequencedMap;
 import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -43,8 +43,8 @@ final class ProxySession {
     private final Consumer<Frame> toServer;
     private final ArrayDeque<PendingRequest> pending = new ArrayDeque<>();
     private final Subscriptions subscriptions = new Subscriptions();
-    private final Map<String, Request> authCommands = new LinkedHashMap<>();
-    private final Map<String, Request> stateCommands = new LinkedHashMap<>();
+    private final SequencedMap<String, Request> authCommands = new LinkedHashMap<>();
+    private final SequencedMap<String, Request> stateCommands = new LinkedHashMap<>();
     /** How many confirmations the oldest pending (UN)SUBSCRIBE has received. It gets one per channel. */
     private int subscriptionConfirmations;
 
@@ -157,8 +157,6 @@ final class ProxySession {
     /** Handles a reply or a push from the server. */
     void onReply(Frame frame) throws ProtocolException {
         PendingRequest head = pending.peek();
-        // trackPush() updates the subscriptions. It returns "" for an ordinary reply, and otherwise MESSAGE,
-        // SUBSCRIBE, etc.
         String pushType = subscriptions.trackPush(
                 frame, head == null ? "" : head.request().name());
         // Pass on a frame that answers no pending request, such as a Pub/Sub message.
@@ -233,7 +231,7 @@ final class ProxySession {
             case "CLIENT ID" -> clientId = frame.text();
             // The key includes the argument count, so that a HELLO without a password does not replace a HELLO with a
             // password.
-            case "AUTH", "HELLO" -> putLast(authCommands, name + request.args().size(), request);
+            case "AUTH", "HELLO" -> authCommands.putLast(name + request.args().size(), request);
             case "RESET" -> {
                 queuedCommands = null;
                 authCommands.clear();
@@ -242,22 +240,17 @@ final class ProxySession {
             }
             default -> {
                 if (CONNECTION_STATE_COMMANDS.contains(name)) {
-                    putLast(stateCommands, name, request);
+                    stateCommands.putLast(name, request);
                 }
             }
         }
-    }
-
-    private static void putLast(Map<String, Request> requests, String key, Request request) {
-        requests.remove(key);
-        requests.put(key, request);
     }
 
     /** The server is gone or was replaced: each request in flight gets the proxy's error, whether it has run or not. */
     void onServerLost() {
         for (PendingRequest lost : pending) {
             if (!lost.internal()) {
-                toClient.accept(lost.refusal() != null ? lost.refusal() : rules.upstreamError());
+                toClient.accept(lost.refusal() != null ? lost.refusal() : Frame.error(rules.upstreamError));
             }
         }
         pending.clear();

@@ -19,23 +19,8 @@ final class Relay implements ProxyConnection {
     private final BytePump requests;
     private final BytePump replies;
 
-    private Relay(
-            SocketChannel client,
-            SocketChannel server,
-            LinkConnection connection,
-            Consumer<ByteBuffer> requestObserver,
-            NodeProxy proxy)
-            throws IOException {
-        this.connection = connection;
-        this.proxy = proxy;
-        this.requests = new BytePump(client, server, requestObserver);
-        this.replies = new BytePump(server, client, _ -> {});
-        this.client = client.register(proxy.selector(), 0, this);
-        this.server = server.register(proxy.selector(), SelectionKey.OP_CONNECT, this);
-    }
-
     /** Connects an accepted client to a port, under the faults of the connection's link. */
-    static Relay open(
+    Relay(
             SocketChannel client,
             int targetPort,
             LinkConnection connection,
@@ -43,15 +28,19 @@ final class Relay implements ProxyConnection {
             NodeProxy proxy)
             throws IOException {
         SocketChannel server = SocketChannel.open();
+        this.connection = connection;
+        this.proxy = proxy;
+        this.requests = new BytePump(client, server, requestObserver);
+        this.replies = new BytePump(server, client, _ -> {});
         try {
             for (SocketChannel channel : new SocketChannel[] {client, server}) {
                 channel.configureBlocking(false);
                 channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
             }
             server.connect(PortLease.loopback(targetPort));
-            Relay relay = new Relay(client, server, connection, requestObserver, proxy);
+            this.client = client.register(proxy.selector(), 0, this);
+            this.server = server.register(proxy.selector(), SelectionKey.OP_CONNECT, this);
             connection.link().onOpened(connection);
-            return relay;
         } catch (IOException e) {
             client.close();
             server.close();

@@ -21,7 +21,6 @@ final class ServerFactory implements AutoCloseable {
     private final LocalRedis settings;
     private final ServerBinary binary;
     private final Path folder;
-    /** Kills the servers and removes a temporary folder, on close or when this JVM dies. */
     private final ProcessReaper reaper;
 
     private final List<PortLease> leases = new CopyOnWriteArrayList<>();
@@ -48,7 +47,6 @@ final class ServerFactory implements AutoCloseable {
         } catch (IOException e) {
             throw new LocalRedisException("Cannot create directory " + folder, e);
         }
-        // sentinelOwner is another deployment whose Sentinels this deployment shares.
         if (settings.sentinelOwner != null) {
             certificates = settings.sentinelOwner.certificates(); // the Sentinels trust no other authority
         } else if (settings.tls) {

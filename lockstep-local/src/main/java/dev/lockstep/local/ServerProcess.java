@@ -66,19 +66,15 @@ final class ServerProcess {
 
     private static ServerProcess start(ProcessReaper reaper, ProcessBuilder launcher) throws IOException {
         Process process = launcher.start();
-        register(reaper, process);
-        process.getOutputStream().write("start\n".getBytes(UTF_8));
-        process.getOutputStream().flush();
-        return new ServerProcess(process, reaper);
-    }
-
-    private static void register(ProcessReaper reaper, Process process) {
         try {
             reaper.register(process.pid());
         } catch (LocalRedisException e) {
             process.destroyForcibly();
             throw e;
         }
+        process.getOutputStream().write("start\n".getBytes(UTF_8));
+        process.getOutputStream().flush();
+        return new ServerProcess(process, reaper);
     }
 
     long pid() {

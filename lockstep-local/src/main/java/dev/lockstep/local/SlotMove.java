@@ -6,6 +6,7 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 
@@ -135,7 +136,8 @@ public final class SlotMove {
     private void announceNewSource() {
         Map<LocalServer, List<ClusterNode>> views = cluster.views();
         Map<Integer, LocalServer> owners = cluster.owners(views);
-        BitSet importing = Cluster.movingSlotsOf(to, views);
+        BitSet importing =
+                Cluster.ownEntry(to, views).map(ClusterNode::moving).orElseGet(BitSet::new);
         for (int slot : slots) {
             if (importing.get(slot) && from.equals(owners.get(slot))) {
                 // The target refuses a new primary until it learns of the promotion over the cluster bus.
@@ -182,10 +184,7 @@ public final class SlotMove {
         return true;
     }
 
-    /**
-     * The connections to the primaries for one run. On each, {@code call} waits for the reply, while {@code send} only pipelines the
-     * command.
-     */
+    /** The connections to the primaries for one run. */
     private final class Peers implements AutoCloseable {
         private final SlotPeer source;
         private final SlotPeer target;
@@ -195,11 +194,12 @@ public final class SlotMove {
         Peers() {
             Map<LocalServer, List<ClusterNode>> views = cluster.views();
             target = new SlotPeer(SlotMove.this, to);
-            ownedByTarget = Cluster.ownedBy(to, views);
+            ownedByTarget = Cluster.ownEntry(to, views).map(ClusterNode::slots).orElseGet(BitSet::new);
             try {
                 source = new SlotPeer(SlotMove.this, from);
                 for (LocalServer node : views.keySet()) {
-                    if (!node.equals(from) && !node.equals(to) && Cluster.isPrimary(node, views)) {
+                    Optional<ClusterNode> primary = Cluster.ownEntry(node, views).filter(ClusterNode::isPrimary);
+                    if (!node.equals(from) && !node.equals(to) && primary.isPresent()) {
                         others.add(new SlotPeer(SlotMove.this, node));
                     }
                 }
