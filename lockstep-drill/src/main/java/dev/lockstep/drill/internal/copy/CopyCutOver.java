@@ -237,7 +237,7 @@ final class CopyCutOver {
             CopierExit exit = exits.get(member).getNow(null);
             if (exit == null) {
                 mismatches.add(memberLabel + " did not exit within " + Formats.duration(EXIT_TIMEOUT)
-                        + "; last output: " + copiers.get(member).kill());
+                        + "; last state: " + copiers.get(member).kill());
             } else if (!expected.test(exit)) {
                 mismatches.add(memberLabel + " exited for an unexpected reason; last output: " + exit.lastOutput());
             }
