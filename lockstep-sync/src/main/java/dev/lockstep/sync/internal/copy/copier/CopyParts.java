@@ -4,15 +4,21 @@ import dev.lockstep.format.internal.command.KeySelection;
 import dev.lockstep.format.internal.key.MetadataKeys;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.internal.transfer.apply.FunctionLibraries;
+import dev.lockstep.sync.internal.transfer.apply.ValueWriter;
 import dev.lockstep.sync.internal.transfer.proof.KeyChangeNotifier;
 import dev.lockstep.sync.internal.transfer.proof.RepairRequests;
 import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.internal.transfer.state.CopyOptions;
+import dev.lockstep.sync.internal.transfer.state.SourceLossGuard;
 import dev.lockstep.sync.internal.transfer.state.TargetLease;
+import dev.lockstep.sync.internal.transfer.state.TargetStore;
+import dev.lockstep.sync.internal.transfer.target.MemoryBudget;
 import dev.lockstep.sync.internal.transfer.target.TargetAccess;
+import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import java.util.BitSet;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 
 /**
  * The parts of one live copy, for the classes that assemble or steer it. All others take only the parts that they use.
@@ -81,5 +87,26 @@ public record CopyParts(
 
     public long nowNanos() {
         return clocks.nowNanos();
+    }
+
+    /** How many bytes of the heap one shard may take for a purpose. That changes with the number of shards. */
+    public LongSupplier heapShare(MemoryBudget.Use use) {
+        return () -> targetAccess.memory().bytesPerShard(use);
+    }
+
+    public ValueWriter newValueWriter(TargetNodes target) {
+        return new ValueWriter(target, targetAccess, options, warnings);
+    }
+
+    public ForeignWrites newForeignWrites(TargetNodes target) {
+        return new ForeignWrites(target, lease, options);
+    }
+
+    public SourceLossGuard newLossGuard(TargetStore store, int shardNumber) {
+        return new SourceLossGuard(options, clocks, store, shardNumber);
+    }
+
+    public LossDetector newLossDetector(TargetNodes target, SourceLossGuard guard) {
+        return new LossDetector(targetAccess, options, clocks, target, guard);
     }
 }

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks callers that wait until a key-by-key copy has applied all earlier writes. Each request waits for a round, if one is needed, and
@@ -26,8 +27,9 @@ final class CatchUpRequests {
         long requiredRound;
         /** Whether {@link #requiredRound} has already been extended for flushes. */
         boolean coversFlush;
-        /** The last dirty-key entry to wait for; -1 until the round has completed. */
-        long requiredSequence = -1;
+        /** The last dirty-key entry to wait for; null until the round has completed. */
+        @Nullable
+        Long requiredSequence;
 
         boolean isFulfilled;
 
@@ -68,8 +70,7 @@ final class CatchUpRequests {
         requestsBeforeBarrier.forEach(request -> stateByRequest.put(request, new WaitState(rounds.lastRequested())));
     }
 
-    /** Whether this worker has fulfilled all started requests. */
-    boolean isEmpty() {
+    boolean areStartedFulfilled() {
         return stateByRequest.values().stream().allMatch(state -> state.isFulfilled);
     }
 
@@ -87,15 +88,16 @@ final class CatchUpRequests {
             if (state.requiredRound < rounds.firstAfterGap()) { // lost notifications may include keys that it waits for
                 state.requiredRound = rounds.firstAfterGap();
                 state.coversFlush = false;
-                state.requiredSequence = -1;
+                state.requiredSequence = null;
             }
             if (rounds.hasCompleted(state.requiredRound) && !state.coversFlush) {
                 state.requiredRound = Math.max(state.requiredRound, rounds.firstAfterGapOrFlush());
                 state.coversFlush = true;
             }
             if (rounds.hasCompleted(state.requiredRound)) {
-                state.requiredSequence =
-                        state.requiredSequence < 0 ? dirtyKeys.latestSequence() : state.requiredSequence;
+                if (state.requiredSequence == null) {
+                    state.requiredSequence = dirtyKeys.latestSequence();
+                }
                 if (dirtyKeys.isDrainedUpTo(state.requiredSequence)) {
                     state.isFulfilled = true;
                     onFulfilled.accept(request);

@@ -84,14 +84,10 @@ final class ChangeTracker implements AutoCloseable {
 
     /** Adds feeds for newly connected primaries, and closes those of primaries that are no longer used. */
     private void syncFeedsWithPrimaries() {
-        for (Primary primary : feedKind == ChangeDetection.Kind.NONE ? List.<Primary>of() : source.primaries()) {
-            feeds.computeIfAbsent(
-                    primary,
-                    _ -> new NodeFeeds(
-                            listener -> feedKind.open(access, primary.address(), listener),
-                            dirtyKeys,
-                            flushes,
-                            selection));
+        if (feedKind != ChangeDetection.Kind.NONE) {
+            for (Primary primary : source.primaries()) {
+                feeds.computeIfAbsent(primary, this::newFeeds);
+            }
         }
         if (feeds.size() > source.primaries().size()
                 || commandCountsByPrimary.size() > source.primaries().size()) {
@@ -104,11 +100,16 @@ final class ChangeTracker implements AutoCloseable {
         }
     }
 
+    private NodeFeeds newFeeds(Primary primary) {
+        NodeFeeds.Opener opener = listener -> feedKind.open(access, primary.address(), listener);
+        return new NodeFeeds(opener, dirtyKeys, flushes, selection);
+    }
+
     /** Replaces broken feeds, and requests a round if reports may be missing. */
     void repairFeeds() throws RetryLaterException, InterruptedException {
         syncFeedsWithPrimaries();
-        // advance() returns whether a feed has reported a flush since the last call.
-        if (flushes.advance() && !flushesSparedCopiedDatabases()) {
+        boolean wasFlushReported = flushes.advance();
+        if (wasFlushReported && !flushesSparedCopiedDatabases()) {
             rounds.onFlush();
         }
         // There is a gap if all feeds of a primary were down, or if the queue has dropped its entries.
@@ -233,7 +234,7 @@ final class ChangeTracker implements AutoCloseable {
      */
     boolean canAuditFeeds() {
         return trust != FeedTrust.NONE
-                && rounds.hasCompleted(rounds.firstAfterGapOrFlush())
+                && rounds.hasCompletedSinceGapOrFlush()
                 && commandCountsByPrimary.values().stream().allMatch(CommandCounts::areAvailable);
     }
 

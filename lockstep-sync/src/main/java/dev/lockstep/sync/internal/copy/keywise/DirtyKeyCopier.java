@@ -5,6 +5,7 @@ import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.copy.keywise.DirtyKeyQueue.DirtyKey;
 import dev.lockstep.sync.internal.copy.keywise.KeyCopier.LargeKeyMode;
+import dev.lockstep.sync.internal.copy.keywise.KeyCopier.Origin;
 import dev.lockstep.sync.internal.copy.keywise.KeyCopier.Outcome;
 import dev.lockstep.sync.internal.copy.keywise.KeyCopier.ReadCost;
 import dev.lockstep.sync.internal.copy.keywise.SourcePrimaries.Primary;
@@ -67,15 +68,15 @@ final class DirtyKeyCopier {
         Map<DatabaseKey, DirtyKey> keys = resolveDatabases(taken);
         // An entry is either confirmed (the key has changed) or suspected (a stream or HyperLogLog that may have
         // changed without a notification). Skip a suspected key if a cheap fingerprint of its value is unchanged.
-        keys.keySet()
-                .removeAll(copier.findUnchanged(sortedByDatabase(keys).stream()
-                        .filter(key -> entryOf(key, keys).suspected())
-                        .toList()));
+        List<DatabaseKey> suspected = sortedByDatabase(keys).stream()
+                .filter(key -> entryOf(key, keys).suspected())
+                .toList();
+        keys.keySet().removeAll(copier.findUnchanged(suspected));
         deferred.forEach(entry -> keys.merge(entry.key(), entry, DirtyKey::merge));
         keys.replaceAll((key, entry) -> entry.confirmed());
         Outcome outcome = copier.copy(
                 sortedByDatabase(keys),
-                /* areDirty= */ true,
+                Origin.DIRTY,
                 urgent ? LargeKeyMode.READ : LargeKeyMode.DEFER,
                 /* existsOnlyIfWritten= */ key -> entryOf(key, keys).sequence() > sequenceAtRoundEnd);
         outcome.unread().forEach(key -> dirtyKeys.postpone(key, keys.get(key)));
@@ -127,10 +128,11 @@ final class DirtyKeyCopier {
         // After a large read, a shard has a cooldown in which the budget admits no further large key. Note when each
         // cooldown ended, to compute below how long it delayed each change.
         Map<String, Long> cooldownEndByShard = new HashMap<>();
-        source.primaries()
-                .forEach(primary -> cooldownEndByShard.put(
-                        primary.shard(), shared.dumpBudget().cooldownEndNanos(primary.shard(), clocks.nowNanos())));
-        Outcome outcome = copyAndCharge(sortedByDatabase(keys), /* areDirty= */ true);
+        for (Primary primary : source.primaries()) {
+            long endNanos = shared.dumpBudget().cooldownEndNanos(primary.shard(), clocks.nowNanos());
+            cooldownEndByShard.put(primary.shard(), endNanos);
+        }
+        Outcome outcome = copyAndCharge(sortedByDatabase(keys), Origin.DIRTY);
         // Requeue as confirmed changes, to force a full read: the cheap summary check could miss the change.
         outcome.unread()
                 .forEach(key -> dirtyKeys.postpone(key, entryOf(key, keys).confirmed()));
@@ -150,14 +152,10 @@ final class DirtyKeyCopier {
         }
     }
 
-    /**
-     * Copies keys that a {@link #largeKeyAllowance} has admitted, and charges the read time to the budget.
-     *
-     * @param areDirty true if the keys come from the queue, false if from a scan
-     */
-    Outcome copyAndCharge(List<DatabaseKey> keys, boolean areDirty) throws RetryLaterException, InterruptedException {
+    /** Copies keys that a {@link #largeKeyAllowance} has admitted, and charges the read time to the budget. */
+    Outcome copyAndCharge(List<DatabaseKey> keys, Origin origin) throws RetryLaterException, InterruptedException {
         long startNanos = clocks.nowNanos();
-        Outcome outcome = copier.copy(keys, areDirty, LargeKeyMode.MEASURE);
+        Outcome outcome = copier.copy(keys, origin, LargeKeyMode.MEASURE);
         outcome.costs().forEach(cost -> shared.dumpBudget().charge(cost.shard(), cost.nanos(), startNanos));
         return outcome;
     }

@@ -81,9 +81,9 @@ final class DirtyKeyQueue {
 
         void add(long moreBytes, @Nullable Long otherSinceNanos) {
             bytes += moreBytes;
-            sinceNanos = sinceNanos == null || (otherSinceNanos != null && otherSinceNanos - sinceNanos < 0)
-                    ? otherSinceNanos
-                    : sinceNanos;
+            if (sinceNanos == null || (otherSinceNanos != null && otherSinceNanos - sinceNanos < 0)) {
+                sinceNanos = otherSinceNanos;
+            }
         }
     }
 
@@ -110,10 +110,6 @@ final class DirtyKeyQueue {
     private long waitingBytes;
     private boolean hasGap;
     private boolean woken;
-
-    DirtyKeyQueue(long maxBytes, LongSupplier nanoClock) {
-        this(maxBytes, new LongAdder(), 1, nanoClock);
-    }
 
     /** Creates the queue of one of several workers. It may exceed its fraction of the limit while the others use less. */
     DirtyKeyQueue(long maxBytes, LongAdder heapBytesOfAllQueues, double fraction, LongSupplier nanoClock) {
@@ -208,7 +204,9 @@ final class DirtyKeyQueue {
 
     /** Call this when a full scan has ended since the last {@link #takeGap}. The dropped entries then leave the backlog. */
     synchronized void onCaughtUp() {
-        dropped = hasGap ? dropped : new Unfinished();
+        if (!hasGap) {
+            dropped = new Unfinished();
+        }
     }
 
     /** Whether entries were dropped since the last call. If so, the caller must request a full scan. */

@@ -4,7 +4,9 @@ import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.copy.copier.ShardProgress;
 import dev.lockstep.sync.internal.copy.keywise.ValueReader.Value;
+import dev.lockstep.sync.internal.copy.keywise.WrittenValueDigests.LastWritten;
 import dev.lockstep.sync.internal.transfer.apply.ValueProgress;
 import dev.lockstep.sync.internal.transfer.apply.ValueWriter;
 import dev.lockstep.sync.internal.transfer.proof.KeyChangeNotifier;
@@ -27,7 +29,7 @@ import java.util.function.Predicate;
 
 /**
  * Copies batches of keys from source to target with DUMP and RESTORE, within the user's rate limit, and skips values that have not changed.
- * The keys come from a full scan, or are <em>dirty</em>: reported by a change feed. Confined to one thread.
+ * Confined to one thread.
  *
  * <p>Streams and HyperLogLogs can change without a notification, for example by XACK. So with each of them this class also reads a
  * <em>summary</em> (XINFO STREAM, or the HyperLogLog's header). Comparing summaries later reveals such changes without a DUMP.
@@ -48,6 +50,14 @@ final class KeyCopier {
 
     /** An estimate of the time to send a reply, which the server's own measurement of a command leaves out. */
     private static final long SENDING_NANOS_PER_BYTE = 1;
+
+    /** Why keys are read. */
+    enum Origin {
+        /** They were in the queue of changed keys. */
+        DIRTY,
+        /** A round has come to them. */
+        SCAN
+    }
 
     /** What to do with a large key that has been read before. */
     enum LargeKeyMode {
@@ -110,14 +120,10 @@ final class KeyCopier {
         this.largeKeyFailures = targetAccess.largeKeyFailures();
     }
 
-    /**
-     * Copies keys. After an exception this object must be discarded, because its digests are ahead of the target.
-     *
-     * @param areDirty true if the keys come from change notifications, false if from a scan
-     */
-    Outcome copy(List<DatabaseKey> requested, boolean areDirty, LargeKeyMode mode)
+    /** Copies keys. After an exception this object must be discarded, because its digests are ahead of the target. */
+    Outcome copy(List<DatabaseKey> requested, Origin origin, LargeKeyMode mode)
             throws RetryLaterException, InterruptedException {
-        return copy(requested, areDirty, mode, key -> false);
+        return copy(requested, origin, mode, key -> false);
     }
 
     /**
@@ -127,10 +133,7 @@ final class KeyCopier {
      *     it was never written, no deletion is sent
      */
     Outcome copy(
-            List<DatabaseKey> requested,
-            boolean areDirty,
-            LargeKeyMode mode,
-            Predicate<DatabaseKey> existsOnlyIfWritten)
+            List<DatabaseKey> requested, Origin origin, LargeKeyMode mode, Predicate<DatabaseKey> existsOnlyIfWritten)
             throws RetryLaterException, InterruptedException {
         Outcome outcome = new Outcome(new ArrayList<>(), new ArrayList<>(), new LinkedHashMap<>(), new ArrayList<>());
         pacer.acquireKeys(requested.size());
@@ -145,14 +148,12 @@ final class KeyCopier {
             DatabaseKey key = requested.get(i);
             long size = reportedSizes[i] < 0 ? ASSUMED_VALUE_BYTES : reportedSizes[i];
             checkFits(key, size);
-            WrittenValueDigests.LastWritten last =
-                    size == 0 ? WrittenValueDigests.LastWritten.NOTHING : digests.lastWritten(key);
-            if (mode == LargeKeyMode.DEFER
-                    && (last == WrittenValueDigests.LastWritten.LARGE
-                            || (last == WrittenValueDigests.LastWritten.SMALL
-                                    && reportedSizes[i] >= DumpCost.LARGE_BYTES))) {
+            LastWritten last = size == 0 ? LastWritten.NOTHING : digests.lastWritten(key);
+            boolean isLargeReread = last == LastWritten.LARGE
+                    || (last == LastWritten.SMALL && reportedSizes[i] >= DumpCost.LARGE_BYTES);
+            if (mode == LargeKeyMode.DEFER && isLargeReread) {
                 outcome.deferred().put(key, size);
-                if (areDirty) {
+                if (origin == Origin.DIRTY) {
                     notifyKeyChanged(key);
                 }
                 continue;
@@ -162,12 +163,12 @@ final class KeyCopier {
             RespCommand summary = size == 0 ? null : silentKeys.summaryCommandForRead(key);
             if (summary != null) {
                 summaries.put(key, summary);
-            } else if (!areDirty && last == WrittenValueDigests.LastWritten.NOTHING && size >= TYPE_CHECK_MIN_BYTES) {
+            } else if (origin == Origin.SCAN && last == LastWritten.NOTHING && size >= TYPE_CHECK_MIN_BYTES) {
                 possibleStreams.add(key);
             }
         }
         reader.findStreams(possibleStreams)
-                .forEach(key -> summaries.put(key, KeySummary.NONE.commandForRead(key, true)));
+                .forEach(key -> summaries.put(key, KeySummary.NONE.commandForRead(key, /* isStream= */ true)));
         // Step 2: read and write the values in batches of limited size. A failure is attributed to the batch's largest
         // key.
         for (int from = 0, to = 0; from < keys.size(); from = to) {
@@ -187,9 +188,9 @@ final class KeyCopier {
                 // Skip keys that neither side has. They are common, because a tracking notification names no
                 // database, so the key is tried in all.
                 values.removeIf(value -> value.payload() == null
-                        && digests.lastWritten(value.key()) == WrittenValueDigests.LastWritten.NOTHING
+                        && digests.lastWritten(value.key()) == LastWritten.NOTHING
                         && existsOnlyIfWritten.test(value.key()));
-                List<DatabaseKey> differing = writeChanged(values, areDirty, outcome);
+                List<DatabaseKey> differing = writeChanged(values, origin, outcome);
                 if (timer != null) {
                     outcome.costs().addAll(apportionCosts(values, timer, batchBytes, Set.copyOf(differing)));
                 }
@@ -278,7 +279,7 @@ final class KeyCopier {
     }
 
     /** Writes the values that differ from what was last written to the target, and returns their keys. */
-    private List<DatabaseKey> writeChanged(List<Value> values, boolean areDirty, Outcome outcome)
+    private List<DatabaseKey> writeChanged(List<Value> values, Origin origin, Outcome outcome)
             throws RetryLaterException, InterruptedException {
         List<ValueWriter.Value> toWrite = new ArrayList<>();
         List<Value> originals = new ArrayList<>();
@@ -296,7 +297,7 @@ final class KeyCopier {
             }
             // Notify even for a dirty key with an unchanged value: it may have been changed and changed back, and a
             // running comparison of source and target may have seen the state in between.
-            if (differs || areDirty) {
+            if (differs || origin == Origin.DIRTY) {
                 notifyKeyChanged(value.key());
             }
             byte[] payload = value.payload();
@@ -304,35 +305,37 @@ final class KeyCopier {
         }
         if (!toWrite.isEmpty()) {
             // After a failover, the copy may be reading a server that the application has abandoned. A flush of that
-            // server must not empty the target, so this throws if one may have happened. The argument says whether the
-            // batch deletes keys.
-            shared.abandonment().checkNotFlushed(toWrite.stream().anyMatch(value -> value.payload() == null));
+            // server must not empty the target, so this throws if one may have happened.
+            boolean deletesKeys = toWrite.stream().anyMatch(value -> value.payload() == null);
+            shared.abandonment().checkNotFlushed(deletesKeys);
         }
         IdentityHashMap<Value, Integer> countedBytes = new IdentityHashMap<>();
         writer.put(
                 toWrite,
-                index -> areDirty
-                        ? ValueProgress.NONE
-                        : fraction -> {
-                            Value value = originals.get(index);
-                            int sentBytes = (int) (fraction * Objects.requireNonNull(value.payload()).length);
-                            shared.progress()
-                                    .forShard(value.shard())
-                                    .onScannedPartSent(sentBytes - countedBytes.getOrDefault(value, 0));
-                            countedBytes.put(value, sentBytes);
-                        });
+                index -> origin == Origin.DIRTY ? ValueProgress.NONE : partCounter(originals.get(index), countedBytes));
         for (Value value : values) {
             byte[] payload = value.payload();
-            if (areDirty) {
-                shared.progress().forShard(value.shard()).onChangedKeyRead();
+            if (origin == Origin.DIRTY) {
+                progressOf(value).onChangedKeyRead();
             } else if (payload != null) {
-                shared.progress()
-                        .forShard(value.shard())
-                        .onScannedValueRead(payload.length - countedBytes.getOrDefault(value, 0));
+                progressOf(value).onScannedValueRead(payload.length - countedBytes.getOrDefault(value, 0));
             }
         }
         pacer.acquireBytes(bytes);
         return differing;
+    }
+
+    /** Counts a scanned value's parts as they are sent, and notes in {@code countedBytes} how much of it has been counted. */
+    private ValueProgress partCounter(Value value, IdentityHashMap<Value, Integer> countedBytes) {
+        return fraction -> {
+            int sentBytes = (int) (fraction * Objects.requireNonNull(value.payload()).length);
+            progressOf(value).onScannedPartSent(sentBytes - countedBytes.getOrDefault(value, 0));
+            countedBytes.put(value, sentBytes);
+        };
+    }
+
+    private ShardProgress progressOf(Value value) {
+        return shared.progress().forShard(value.shard());
     }
 
     /** Records the value's digest, and returns whether the value must be written to the target. */
@@ -340,9 +343,8 @@ final class KeyCopier {
         byte[] payload = value.payload();
         boolean changesSilently = silentKeys.onKeyRead(value.key(), payload, value.summary());
         if (payload == null) {
-            // remove() returns true if the key had been written without an expiry time, so that it cannot simply have
-            // expired.
-            if (digests.remove(value.key())) {
+            boolean wasPersistent = digests.remove(value.key());
+            if (wasPersistent) { // so it has not simply expired
                 outcome.changed().add(value.key());
             }
             return true;

@@ -12,6 +12,7 @@ import dev.lockstep.sync.internal.copy.copier.SourceCopier;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.internal.transfer.source.AbandonmentWatcher;
 import dev.lockstep.sync.internal.transfer.source.ChangeDetection;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import dev.lockstep.sync.internal.transfer.target.Throttle;
 import dev.lockstep.topology.Message;
@@ -22,6 +23,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -169,7 +171,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     }
 
     private synchronized boolean isFulfilled(Waiter waiter) {
-        boolean fulfilled = waiter.request().isDone() && !waiter.request().isCompletedExceptionally();
+        boolean fulfilled = waiter.request().state() == Future.State.SUCCESS;
         if (fulfilled) {
             waiters.remove(waiter);
         }
@@ -195,10 +197,11 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
 
     @SuppressWarnings("try") // several workers have their own connections, so the source is closed early
     private void connectAndCopy() throws RetryLaterException, InterruptedException {
+        TargetAccess targetAccess = shared.parts().targetAccess();
         List<KeywiseWorker> workers = new ArrayList<>();
         try (SourcePrimaries source = new SourcePrimaries(
                         shared.source(), shared.parts().selection().slots());
-                TargetNodes target = shared.parts().targetAccess().connect()) {
+                TargetNodes target = targetAccess.connect()) {
             source.connect();
             ChangeDetection detection = ChangeDetection.probe(shared.source(), source.addresses());
             if (detection.kind() != announcedKind) {
@@ -214,19 +217,13 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
                     partition.dirtyKeys().dropAll();
                     // A single worker uses this method's connections. With several, each opens its own, except that
                     // the first reuses the target connections.
-                    workers.add(
-                            group.size() == 1
-                                    ? new KeywiseWorker(
-                                            shared, group, partition, source, target, detection, catchUpRequests)
-                                    : connectWorker(
-                                            group,
-                                            partition,
-                                            workers.isEmpty()
-                                                    ? target
-                                                    : shared.parts()
-                                                            .targetAccess()
-                                                            .connect(),
-                                            detection));
+                    if (group.size() == 1) {
+                        workers.add(new KeywiseWorker(
+                                shared, group, partition, source, target, detection, catchUpRequests));
+                    } else {
+                        TargetNodes ownTarget = workers.isEmpty() ? target : targetAccess.connect();
+                        workers.add(connectWorker(group, partition, ownTarget, detection));
+                    }
                 }
                 source.checkConnections();
                 // Checks that the source has not lost writes, and records the copy's state in the target.
@@ -258,7 +255,6 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
         }
     }
 
-    /** The superclass resets its retry backoff whenever this number grows. */
     @Override
     protected long progressCounter() {
         return liveSessionCount;

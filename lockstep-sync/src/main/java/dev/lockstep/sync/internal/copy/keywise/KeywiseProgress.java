@@ -18,10 +18,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Aggregates the progress of the workers of a key-by-key copy, and reports it per source shard. Workers find changes through notification
- * feeds or through rounds. Thread-safe.
- */
+/** Aggregates the progress of the workers of a key-by-key copy, and reports it per source shard. Thread-safe. */
 final class KeywiseProgress {
 
     private static final Logger LOG = LoggerFactory.getLogger(KeywiseProgress.class);

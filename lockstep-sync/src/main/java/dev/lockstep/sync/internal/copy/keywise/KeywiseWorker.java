@@ -3,6 +3,8 @@ package dev.lockstep.sync.internal.copy.keywise;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.copy.copier.CopyParts;
+import dev.lockstep.sync.internal.copy.keywise.KeyCopier.LargeKeyMode;
+import dev.lockstep.sync.internal.copy.keywise.KeyCopier.Origin;
 import dev.lockstep.sync.internal.transfer.apply.ValueWriter;
 import dev.lockstep.sync.internal.transfer.source.ChangeDetection;
 import dev.lockstep.sync.internal.transfer.state.ShardRecord;
@@ -117,7 +119,7 @@ final class KeywiseWorker implements AutoCloseable {
         SilentlyChangingKeys silentKeys =
                 new SilentlyChangingKeys(partition.fractionOf(shared.heapBytes() / 32), KeyHashes.newHasher());
 
-        this.writer = new ValueWriter(target, parts.targetAccess(), parts.options(), parts.warnings());
+        this.writer = parts.newValueWriter(target);
         this.copier = new KeyCopier(reader, writer, shared, partition, silentKeys, pacer);
         this.dirtyKeyCopier = new DirtyKeyCopier(source, copier, shared, dirtyKeys, databases);
 
@@ -189,7 +191,7 @@ final class KeywiseWorker implements AutoCloseable {
         int dirtyCount = dirtyKeyCopier.copyBatch(
                 pacer.batchSize(),
                 catchUpRequests.isUrgent(),
-                rounds.hasCompleted(rounds.firstAfterGapOrFlush()) ? sequenceAtRoundEnd : Long.MAX_VALUE);
+                rounds.hasCompletedSinceGapOrFlush() ? sequenceAtRoundEnd : Long.MAX_VALUE);
         // Check again: an urgent request may just have arrived, and with high latency the rest of the iteration would
         // prolong its downtime by many round trips.
         boolean urgent = catchUpRequests.isUrgent();
@@ -205,8 +207,8 @@ final class KeywiseWorker implements AutoCloseable {
         if (!dueLargeKeys.isEmpty()) {
             handleRoundOutcome(
                     urgent
-                            ? copier.copy(dueLargeKeys, /* areDirty= */ false, KeyCopier.LargeKeyMode.READ)
-                            : dirtyKeyCopier.copyAndCharge(dueLargeKeys, /* areDirty= */ false));
+                            ? copier.copy(dueLargeKeys, Origin.SCAN, LargeKeyMode.READ)
+                            : dirtyKeyCopier.copyAndCharge(dueLargeKeys, Origin.SCAN));
         }
         // The round gets as much time as this iteration has taken so far.
         long deadlineNanos = parts.nowNanos() + (parts.nowNanos() - startNanos);
@@ -216,14 +218,14 @@ final class KeywiseWorker implements AutoCloseable {
         }
         publishProgress();
         catchUpRequests.completeFulfilled();
-        if (rounds.hasCompleted(rounds.firstAfterGapOrFlush())) {
+        if (rounds.hasCompletedSinceGapOrFlush()) {
             syncedTime.advance(changeTracker.seesAllChanges());
         }
         boolean batchWasFull = dirtyCount >= pacer.batchSize();
         pacer.adjustBatchSize(batchWasFull || roundCanContinue);
         if (dirtyCount == 0 && !roundCanContinue) {
-            dirtyKeys.await(catchUpRequests.isEmpty() ? IDLE_WAIT_MILLIS : 1);
-        } else if (!batchWasFull && !roundCanContinue && catchUpRequests.isEmpty()) {
+            dirtyKeys.await(catchUpRequests.areStartedFulfilled() ? IDLE_WAIT_MILLIS : 1);
+        } else if (!batchWasFull && !roundCanContinue && catchUpRequests.areStartedFulfilled()) {
             Thread.sleep(LINGER_MILLIS);
         }
     }
@@ -264,13 +266,9 @@ final class KeywiseWorker implements AutoCloseable {
         if (round != null && !roundWasRequested && rounds.hasOpenRequest()) {
             round = null; // only a round that begins after a request fulfils it
         }
-        if (round == null
-                && (!urgent || rounds.hasOpenRequest())
-                && rounds.isDue(
-                        nowNanos,
-                        changeTracker.areFeedsTrusted()
-                                ? parts.options().checkInterval.toNanos()
-                                : SECOND_NANOS)) {
+        long intervalNanos =
+                changeTracker.areFeedsTrusted() ? parts.options().checkInterval.toNanos() : SECOND_NANOS;
+        if (round == null && (!urgent || rounds.hasOpenRequest()) && rounds.isDue(nowNanos, intervalNanos)) {
             beginRound();
         }
         ScanRound current = round;
@@ -287,10 +285,8 @@ final class KeywiseWorker implements AutoCloseable {
         lastStepNanos = nowNanos;
         List<DatabaseKey> keys = current.nextKeys((int) maxKeys);
         keys.forEach(key -> databases.add(key.database()));
-        KeyCopier.Outcome outcome = copier.copy(
-                keys,
-                /* areDirty= */ false,
-                live && !urgent ? KeyCopier.LargeKeyMode.DEFER : KeyCopier.LargeKeyMode.READ);
+        LargeKeyMode mode = live && !urgent ? LargeKeyMode.DEFER : LargeKeyMode.READ;
+        KeyCopier.Outcome outcome = copier.copy(keys, Origin.SCAN, mode);
         if (roundAuditsFeeds || changeTracker.areFeedsTrusted()) {
             current.defer(outcome.deferred());
         } else { // without trusted feeds all keys lag by a round, so it must not wait for large keys
@@ -329,7 +325,7 @@ final class KeywiseWorker implements AutoCloseable {
         roundStartNanos = parts.nowNanos();
         rounds.onRoundStart();
         group.functions().copy(partition, source, target);
-        boolean followsGapOrFlush = !rounds.hasCompleted(rounds.firstAfterGapOrFlush());
+        boolean followsGapOrFlush = !rounds.hasCompletedSinceGapOrFlush();
         round = new ScanRound(source, reader, target, partition.selection(), pacer, databases, followsGapOrFlush);
     }
 
@@ -362,9 +358,11 @@ final class KeywiseWorker implements AutoCloseable {
     private void endRound(boolean visitedAllKeys) throws RetryLaterException, InterruptedException {
         round = null;
         lastRoundStartNanos = roundStartNanos;
-        boolean hadCompleted = rounds.hasCompleted(rounds.firstAfterGapOrFlush());
+        boolean hadCompleted = rounds.hasCompletedSinceGapOrFlush();
         rounds.onRoundEnd(visitedAllKeys, parts.nowNanos());
-        sequenceAtRoundEnd = hadCompleted ? sequenceAtRoundEnd : dirtyKeys.latestSequence();
+        if (!hadCompleted) {
+            sequenceAtRoundEnd = dirtyKeys.latestSequence();
+        }
         if (visitedAllKeys && roundAuditsFeeds && changeTracker.canAuditFeeds()) {
             changeTracker.trustFeeds();
         }

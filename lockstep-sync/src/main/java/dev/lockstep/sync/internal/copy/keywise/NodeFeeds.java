@@ -12,6 +12,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -24,8 +25,7 @@ import org.slf4j.LoggerFactory;
  */
 final class NodeFeeds implements AutoCloseable {
 
-    /* A fence is a round trip on a feed: once it completes, all earlier notifications of that feed have arrived. A gap is a period in which
-     * changes may have gone unreported.
+    /* A fence is a round trip on a feed: once it completes, all earlier notifications of that feed have arrived.
      *
      * A new feed reports only the changes after it was opened. So after opening a replacement, repair() runs a fence on the surviving feed,
      * which delivers all earlier changes. From then on, either feed alone is enough. If no feed survived, or that fence fails, there is a
@@ -124,7 +124,7 @@ final class NodeFeeds implements AutoCloseable {
 
     /** Whether every feed has answered its last ping or fence. */
     boolean hasAnswered() {
-        return feeds.stream().allMatch(feed -> feed.fence.isDone() && !feed.fence.isCompletedExceptionally());
+        return feeds.stream().allMatch(feed -> feed.fence.state() == Future.State.SUCCESS);
     }
 
     void beginFence() {

@@ -31,10 +31,7 @@ final class ReadTimer {
         List<Request> requests = new ArrayList<>(statsRequests);
         requests.addAll(reads);
         requests.addAll(statsRequests);
-        return recordAndStripStats(statsRequests, source.execute(requests));
-    }
-
-    private List<List<Reply>> recordAndStripStats(List<Request> statsRequests, List<List<Reply>> replies) {
+        List<List<Reply>> replies = source.execute(requests);
         int end = replies.size() - statsRequests.size();
         for (int i = 0; i < statsRequests.size(); i++) {
             Primary primary = statsRequests.get(i).primary();

@@ -56,6 +56,10 @@ final class RoundSchedule {
         return lastCompleted >= round;
     }
 
+    boolean hasCompletedSinceGapOrFlush() {
+        return hasCompleted(firstAfterGapOrFlush);
+    }
+
     /** Whether a round has ended since the latest gap or flush, even if slots moved meanwhile. */
     boolean isCaughtUp() {
         return lastEnded >= firstAfterGapOrFlush;

@@ -8,8 +8,6 @@ import dev.lockstep.sync.internal.transfer.target.TargetKeyScan;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.BitSet;
-import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -82,23 +80,21 @@ final class ScanRound {
         this.slotsStableAtStart = source.areSlotsStable();
         this.target = target;
         this.selection = selection;
-        this.targetScan = scansTargetFirst ? scanTarget(target, SlotSets.all(), selection, targetKeys) : null;
+        this.targetScan = scansTargetFirst ? scanTarget() : null;
         this.needsLastTargetScan = !scansTargetFirst;
         this.phase = scansTargetFirst ? Phase.FIRST_TARGET_SCAN : Phase.SOURCE_SCAN;
         this.sourceScan = new SourceScan(source, source.databases(), selection.withoutMapping());
         skipFinishedPhases();
     }
 
-    /** Returns a scan that adds the target's keys in these slots to a collection, under their source names. */
-    static TargetKeyScan scanTarget(
-            TargetNodes target, BitSet slots, KeySelection selection, Collection<DatabaseKey> into)
-            throws RetryLaterException, InterruptedException {
+    /** Returns a scan that adds the target's keys to {@code targetKeys}, under their source names. */
+    private TargetKeyScan scanTarget() throws RetryLaterException, InterruptedException {
         return TargetKeyScan.of(
                 target,
-                slots,
+                SlotSets.all(),
                 selection,
                 (primary, database, keys) ->
-                        keys.forEach(key -> into.addAll(selection.toSourceKeys(DatabaseKey.of(database, key)))));
+                        keys.forEach(key -> targetKeys.addAll(selection.toSourceKeys(DatabaseKey.of(database, key)))));
     }
 
     /** Returns up to {@code maxKeys} keys to copy next. The list may be empty although the round is not done. */
@@ -107,7 +103,7 @@ final class ScanRound {
             return List.of();
         }
         if (phase == Phase.LAST_TARGET_SCAN_DUE) {
-            targetScan = scanTarget(target, SlotSets.all(), selection, targetKeys);
+            targetScan = scanTarget();
             phase = Phase.LAST_TARGET_SCAN;
         }
         List<DatabaseKey> keys = switch (phase) {

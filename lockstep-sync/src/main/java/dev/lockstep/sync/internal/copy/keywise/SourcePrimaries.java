@@ -131,11 +131,8 @@ final class SourcePrimaries implements AutoCloseable {
             if (NoTouch.isSafe(server)) {
                 connection.callOrError("CLIENT", "NO-TOUCH", "ON");
             }
-            SourceProcess process = SourceProcess.of(
-                    server,
-                    connection
-                            .call(node.info() == null ? ROLE_AND_RUN_ID : ROLE)
-                            .info());
+            Reply role = connection.call(node.info() == null ? ROLE_AND_RUN_ID : ROLE);
+            SourceProcess process = SourceProcess.of(server, role.info());
             hidesReplicationId |= node.info() == null;
             byShard.put(shard.name(), new Primary(shard.name(), connection, process));
             kept = true;
@@ -268,12 +265,10 @@ final class SourcePrimaries implements AutoCloseable {
 
     /** Each primary's reply to one command, in the order of {@link #primaries}. */
     List<Reply> executeOnAll(RespCommand command) throws RetryLaterException, InterruptedException {
-        return execute(primaries().stream()
-                        .map(primary -> new Request(primary, 0, List.of(command)))
-                        .toList())
-                .stream()
-                .map(replies -> replies.getFirst())
+        List<Request> requests = primaries().stream()
+                .map(primary -> new Request(primary, 0, List.of(command)))
                 .toList();
+        return execute(requests).stream().map(List::getFirst).toList();
     }
 
     /** The databases of each primary that have keys now. */
@@ -282,14 +277,9 @@ final class SourcePrimaries implements AutoCloseable {
         Map<Primary, List<Integer>> databases = new LinkedHashMap<>();
         for (int i = 0; i < replies.size(); i++) {
             Primary primary = primaries().get(i);
-            databases.put(
-                    primary,
-                    Keyspace.of(primary.connection()
-                                    .requireSuccess(replies.get(i), KEYSPACE)
-                                    .info())
-                            .stream()
-                            .map(Keyspace::database)
-                            .toList());
+            Reply info = primary.connection().requireSuccess(replies.get(i), KEYSPACE);
+            List<Keyspace> keyspaces = Keyspace.of(info.info());
+            databases.put(primary, keyspaces.stream().map(Keyspace::database).toList());
         }
         return databases;
     }

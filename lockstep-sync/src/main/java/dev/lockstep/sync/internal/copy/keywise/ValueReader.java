@@ -77,10 +77,6 @@ final class ValueReader {
             boolean withoutMulti,
             @Nullable RespCommand summary) {
 
-        static Attempt first(DatabaseKey key, Primary owner, @Nullable RespCommand summary) {
-            return new Attempt(key, owner, false, false, summary);
-        }
-
         Attempt withoutSummary() {
             return new Attempt(key, primary, asking, false, null);
         }
@@ -172,10 +168,10 @@ final class ValueReader {
                 unread.add(key);
             } else {
                 RespCommand summary = summaries.get(key);
-                attempts.add(Attempt.first(
-                        key,
-                        owner,
-                        summary == null || refusedOptionalCommands.contains(summary.name()) ? null : summary));
+                if (summary != null && refusedOptionalCommands.contains(summary.name())) {
+                    summary = null;
+                }
+                attempts.add(new Attempt(key, owner, /* asking= */ false, /* withoutMulti= */ false, summary));
             }
         }
         return collectValues(attempts, execute(attempts, timer), timer, unread);
@@ -260,18 +256,13 @@ final class ValueReader {
         if (failure.is(ErrorCode.OOM) && !attempt.withoutMulti()) {
             return attempt.outsideTransaction();
         }
-        throw readError(
-                Message.of(
-                        "sync.keywise.read-rejected",
-                        attempt.primary().address(),
-                        KeyText.abbreviate(attempt.key().bytes()),
-                        attempt.key().database(),
-                        failure.text()),
-                failure);
-    }
-
-    private static RetryLaterException readError(Message problem, Reply.Failure failure) {
-        return failure.toRetryOrThrow(
+        Message problem = Message.of(
+                "sync.keywise.read-rejected",
+                attempt.primary().address(),
+                KeyText.abbreviate(attempt.key().bytes()),
+                attempt.key().database(),
+                failure.text());
+        throw failure.toRetryOrThrow(
                 problem,
                 ". Key-by-key sync requires this command; run with --dry-run to check commands and permissions");
     }
@@ -331,9 +322,9 @@ final class ValueReader {
         if (attempt.withoutMulti()) {
             long expireAtAfterMillis = parseExpireAtMillis(expiries, reads.subList(dumpIndex + 1, reads.size()));
             // A time below -1 means that the key did not exist yet when its expiry was first read.
-            if (Math.abs(expireAtAfterMillis - expireAtMillis)
-                            > (isRelative && expireAtMillis >= 0 ? TOLERANCE_WITHOUT_MULTI_MILLIS : 0)
-                    || (payload != null && expireAtMillis < -1)) {
+            boolean wasCreatedMeanwhile = payload != null && expireAtMillis < -1;
+            long toleranceMillis = isRelative && expireAtMillis >= 0 ? TOLERANCE_WITHOUT_MULTI_MILLIS : 0;
+            if (wasCreatedMeanwhile || Math.abs(expireAtAfterMillis - expireAtMillis) > toleranceMillis) {
                 return null;
             }
         }

@@ -3,9 +3,6 @@ package dev.lockstep.sync.internal.copy.keywise;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.SlotSets;
 import dev.lockstep.sync.internal.copy.copier.CopyParts;
-import dev.lockstep.sync.internal.copy.copier.ForeignWrites;
-import dev.lockstep.sync.internal.copy.copier.LossDetector;
-import dev.lockstep.sync.internal.transfer.apply.ValueWriter;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import dev.lockstep.sync.internal.transfer.state.CopyMetadata;
 import dev.lockstep.sync.internal.transfer.state.EvictionDetector;
@@ -63,12 +60,10 @@ final class WorkerGroup {
     WorkerGroup(KeywiseCopier.SharedState shared, TargetNodes target) {
         this.shared = shared;
         this.target = target;
+        CopyParts parts = shared.parts();
         this.records = new KeywiseRecords(
-                shared.parts().options(),
-                shared.parts().clocks(),
-                shared.source().deployment());
-        this.functions = new FunctionLibraryCopier(
-                shared.partitions(), shared.parts().selection(), shared.parts().warnings());
+                parts.options(), parts.clocks(), shared.source().deployment());
+        this.functions = new FunctionLibraryCopier(shared.partitions(), parts.selection(), parts.warnings());
         this.workersInFirstRound = new AtomicInteger(size());
         this.store = new TargetStore(target);
         this.metadata = new CopyMetadata(store, records.copyRecordNumber());
@@ -84,20 +79,18 @@ final class WorkerGroup {
         CopyParts parts = shared.parts();
         // A copy would be in vain while the target is evicting keys.
         evictions.requireEvictionStopped();
-        SourceLossGuard guard = new SourceLossGuard(parts.options(), parts.clocks(), store, records.copyRecordNumber());
+        SourceLossGuard guard = parts.newLossGuard(store, records.copyRecordNumber());
         wasLiveBefore = !guard.primariesWhenLive().isEmpty();
-        new ForeignWrites(target, parts.lease(), parts.options()).check(guard);
+        parts.newForeignWrites(target).check(guard);
         for (SourcePrimaries.Primary primary : source.primaries()) {
             try (ServerConnection node = shared.source().probe(primary.address())) {
-                new LossDetector(parts.targetAccess(), parts.options(), parts.clocks(), target, guard)
-                        .check(node, source.slotsOf(primary));
+                parts.newLossDetector(target, guard).check(node, source.slotsOf(primary));
             }
         }
         evictions.recordBaseline();
         records.writeInitial(source, target, store);
         // Delete the partly built large values of an earlier session.
-        new ValueWriter(target, parts.targetAccess(), parts.options(), parts.warnings())
-                .removeLeftovers(parts.selection()::hasSourceSlot);
+        parts.newValueWriter(target).removeLeftovers(parts.selection()::hasSourceSlot);
         wasTargetEmpty = new TargetSweep(target, SlotSets.all(), parts.selection()).isKnownEmpty();
     }
 

@@ -12,9 +12,11 @@ import org.jspecify.annotations.Nullable;
  */
 final class WrittenValueDigests {
 
-    /* Open addressing with linear probing. An entry is three longs: [0] the hash of the name, [1] the hash of name and payload, [2] the
-     * expiry time. The low 16 bits of [1] are those of the payload's length, and the next bit says whether the payload is large. */
+    /* Open addressing with linear probing. An entry is three longs: the hash of the name, the hash of name and payload (VALUE), and the
+     * expiry time (EXPIRY). The low 16 bits of VALUE are those of the payload's length, and the next bit says whether it is large. */
 
+    private static final int VALUE = 1;
+    private static final int EXPIRY = 2;
     private static final int LONGS_PER_ENTRY = 3;
     private static final int INITIAL_ENTRIES = 1 << 10;
     private static final long LENGTH_MASK = 0xffff;
@@ -76,23 +78,23 @@ final class WrittenValueDigests {
             }
             index = find(nameHash);
             size++;
-        } else if (table[index + 1] != valueHash) {
-            change = ((table[index + 1] ^ valueHash) & LENGTH_MASK) == 0 ? Change.BYTES : Change.LENGTH;
-        } else if (table[index + 2] == UNKNOWN_EXPIRY
-                || Math.abs(table[index + 2] - expireAtMillis) > toleranceMillis) {
+        } else if (table[index + VALUE] != valueHash) {
+            change = ((table[index + VALUE] ^ valueHash) & LENGTH_MASK) == 0 ? Change.BYTES : Change.LENGTH;
+        } else if (table[index + EXPIRY] == UNKNOWN_EXPIRY
+                || Math.abs(table[index + EXPIRY] - expireAtMillis) > toleranceMillis) {
             change = Change.EXPIRY;
         } else {
             return Change.NONE;
         }
         table[index] = nameHash;
-        table[index + 1] = valueHash;
-        table[index + 2] = expireAtMillis;
+        table[index + VALUE] = valueHash;
+        table[index + EXPIRY] = expireAtMillis;
         return change;
     }
 
     /** Resets the stored expiry time, so that the next {@link #put} reports a change. */
     void forgetExpiry(DatabaseKey key) {
-        table[find(hashOf(key, null)) + 2] = UNKNOWN_EXPIRY;
+        table[find(hashOf(key, null)) + EXPIRY] = UNKNOWN_EXPIRY;
     }
 
     LastWritten lastWritten(DatabaseKey key) {
@@ -100,7 +102,7 @@ final class WrittenValueDigests {
         if (table[index] == 0) {
             return complete ? LastWritten.NOTHING : LastWritten.SMALL;
         }
-        return (table[index + 1] & LARGE_BIT) == 0 ? LastWritten.SMALL : LastWritten.LARGE;
+        return (table[index + VALUE] & LARGE_BIT) == 0 ? LastWritten.SMALL : LastWritten.LARGE;
     }
 
     /** Forgets a key that is about to be deleted. Returns whether it had a value without an expiry time. */
@@ -109,7 +111,7 @@ final class WrittenValueDigests {
         if (table[hole] == 0) {
             return false;
         }
-        boolean wasPersistent = table[hole + 2] < 0;
+        boolean wasPersistent = table[hole + EXPIRY] < 0;
         table[hole] = 0;
         size--;
         // The following entries may have been placed past this one, and must stay reachable.

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 class DirtyKeyQueueTest {
 
     private final AtomicLong now = new AtomicLong(1_000_000_000);
-    private final DirtyKeyQueue marks = new DirtyKeyQueue(2_000, now::get);
+    private final DirtyKeyQueue marks = new DirtyKeyQueue(2_000, new LongAdder(), 1, now::get);
     private final RoundSchedule plan = new RoundSchedule();
     private final Set<CompletableFuture<Void>> requests = new HashSet<>();
     private final CatchUpRequests inStepRequests =

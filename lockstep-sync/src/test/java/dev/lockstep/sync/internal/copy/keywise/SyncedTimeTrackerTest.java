@@ -5,11 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.lockstep.format.internal.key.DatabaseKey;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.LongAdder;
 import org.junit.jupiter.api.Test;
 
 class SyncedTimeTrackerTest {
 
-    private final DirtyKeyQueue dirtyKeys = new DirtyKeyQueue(1 << 20, () -> 0);
+    private final DirtyKeyQueue dirtyKeys = new DirtyKeyQueue(1 << 20, new LongAdder(), 1, () -> 0);
     private final List<Long> times = new ArrayList<>();
     private final SyncedTimeTracker tracker = new SyncedTimeTracker(dirtyKeys, times::add);
 
