@@ -2,15 +2,18 @@ package dev.lockstep.sync;
 
 import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.copy.copier.SpoolReplay;
 import dev.lockstep.sync.internal.copy.promotion.PromotionRun;
 import dev.lockstep.sync.internal.copy.promotion.PromotionRun.Options;
 import dev.lockstep.sync.internal.copy.psync.PsyncSpoolReplay;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.internal.NetworkThreads;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
@@ -98,14 +101,9 @@ public final class Promotion {
     public PromotionResult run(Consumer<String> progress) throws InterruptedException {
         try (NetworkThreads threads = NetworkThreads.start();
                 ServerAccess access = ServerAccess.open(target, threads, "lockstep-target")) {
-            return new PromotionRun(
-                            access,
-                            options,
-                            () -> new PsyncSpoolReplay(options.spools(), System::nanoTime, System::currentTimeMillis),
-                            progress,
-                            System::nanoTime,
-                            System::currentTimeMillis)
-                    .run();
+            Clocks clocks = new Clocks(System::nanoTime, System::currentTimeMillis);
+            Supplier<SpoolReplay> newSpoolReplay = () -> new PsyncSpoolReplay(options.spools(), clocks);
+            return new PromotionRun(access, options, newSpoolReplay, progress, clocks).run();
         } catch (OperatorNeededException e) {
             throw SyncException.from(e);
         }

@@ -73,13 +73,13 @@ final class CopyProcesses implements AutoCloseable {
                                 + " still accepts writes."
                         : "Checking whether sync can reach the source. If sync has crashed or is unresponsive, this takes"
                                 + " up to 10 s ...");
-        long answeredNanos = startNanos;
+        // The source is alive if it is still heard after the processes have had time to notice its loss.
+        long answersChangedNanos = startNanos;
         long heardNanos = startNanos;
         while (true) {
             boolean isSourceSilent = statuses.isEmpty() || hasElapsed(MIN_SOURCE_SILENCE, heardNanos);
-            boolean isSourceAlive = !isSourceSilent
-                    && heardNanos - answeredNanos
-                            > detectionTime().plusSeconds(1).toNanos();
+            long noticeNanos = detectionTime().plusSeconds(1).toNanos();
+            boolean isSourceAlive = !isSourceSilent && heardNanos - answersChangedNanos > noticeNanos;
             if ((isSourceSilent || isSourceAlive)
                     && (silentProcesses.isEmpty() || hasElapsed(DrainWait.STALL_TIMEOUT, startNanos))) {
                 return isSourceAlive;
@@ -89,7 +89,9 @@ final class CopyProcesses implements AutoCloseable {
             Thread.sleep(POLL_MILLIS);
             poll(DrainRequest.INSPECT);
             boolean hasOtherAnswers = statuses.size() != answersBefore;
-            answeredNanos = hasOtherAnswers ? nanoClock.getAsLong() : answeredNanos;
+            if (hasOtherAnswers) {
+                answersChangedNanos = nanoClock.getAsLong();
+            }
             // On a saturated link the stream may arrive while all polls time out.
             if (hasOtherAnswers || reachedServer() != null || backlog().receivedCounter() != receivedBefore) {
                 heardNanos = nanoClock.getAsLong();

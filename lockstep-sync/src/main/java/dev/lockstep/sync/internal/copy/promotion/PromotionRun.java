@@ -11,9 +11,9 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.copy.copier.SpoolReplay;
 import dev.lockstep.sync.internal.copy.promotion.StandbyState.Pending;
-import dev.lockstep.sync.internal.transfer.apply.ValueWriter;
 import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.server.DeploymentIdentity;
+import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import dev.lockstep.sync.internal.transfer.state.Canaries;
@@ -39,8 +39,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
-import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -74,33 +74,30 @@ public final class PromotionRun {
     private final MetadataKeys keys;
     private final Supplier<SpoolReplay> newSpoolReplay;
     private final Consumer<String> progress;
-    private final LongSupplier nanoClock;
-    private final LongSupplier wallClockMillis;
+    private final Clocks clocks;
 
     public PromotionRun(
             ServerAccess target,
             Options options,
             Supplier<SpoolReplay> newSpoolReplay,
             Consumer<String> progress,
-            LongSupplier nanoClock,
-            LongSupplier wallClockMillis) {
+            Clocks clocks) {
         this.target = target;
         this.options = options;
         this.keys = options.keys();
         this.newSpoolReplay = newSpoolReplay;
         this.progress = progress;
-        this.nanoClock = nanoClock;
-        this.wallClockMillis = wallClockMillis;
+        this.clocks = clocks;
     }
 
     public PromotionResult run() throws InterruptedException {
         Long firstFailureNanos = null;
         String lastProblem = "";
         while (true) {
-            long attemptNanos = nanoClock.getAsLong();
+            long attemptNanos = clocks.nowNanos();
             String problem;
             try (TargetNodes primaries =
-                    newParts(KeySelection.ALL, false).targetAccess().connectWithoutLease()) {
+                    newParts(KeySelection.ALL, /* takesOver= */ false).targetAccess().connectWithoutLease()) {
                 return hasCopy(primaries) ? promote(primaries, firstFailureNanos != null) : resume(primaries);
             } catch (RetryLaterException e) {
                 problem = String.valueOf(e.getMessage());
@@ -110,7 +107,7 @@ public final class PromotionRun {
                 }
                 problem = String.valueOf(cause.getMessage());
             }
-            long nowNanos = nanoClock.getAsLong();
+            long nowNanos = clocks.nowNanos();
             if (firstFailureNanos == null || nowNanos - attemptNanos > TARGET_OUTAGE_TIMEOUT.toNanos()) {
                 firstFailureNanos = nowNanos;
             } else if (nowNanos - firstFailureNanos > TARGET_OUTAGE_TIMEOUT.toNanos()) {
@@ -131,13 +128,13 @@ public final class PromotionRun {
         CopyRecord copy = store.readCopyRecord();
         KeySelection selection = CopyRecord.parseSelection(copy.selection());
         String source = describeSource(copy, new CopyMetadata(store).read(CopyMetadata.Field.SOURCE));
-        try (CopyProcesses processes = new CopyProcesses(store.connection(), keys, nanoClock, progress);
+        try (CopyProcesses processes = new CopyProcesses(store.connection(), keys, clocks.nanos(), progress);
                 SpoolReplayStep spools = new SpoolReplayStep(options.spools(), newSpoolReplay.get())) {
             List<String> refusals = checkAndDrain(primaries, processes, spools, hasTargetFailed);
             StandbyState state = inspect(primaries);
             Instant promotedAt = null;
             if (refusals.isEmpty() && !options.isDryRun() && (!isRefused(state) || spools.hasSpools())) {
-                CopyParts parts = newParts(selection, true);
+                CopyParts parts = newParts(selection, /* takesOver= */ true);
                 try (LeaseKeeper lease = LeaseKeeper.start(parts.targetAccess(), parts.lease(), parts.options())) {
                     refusals.addAll(spools.apply(parts, store.connection(), options.acceptsIncomplete(), progress));
                     try (TargetNodes writer = parts.targetAccess().connect()) { // fences all processes of the copy
@@ -212,12 +209,11 @@ public final class PromotionRun {
             return true;
         }
         // Without its records, the keys of a named copy cannot be told from those of the others.
-        return !keys.isNamed()
-                && CutOverMark.latestOf(keys, CutOverMark.read(node)).isEmpty()
-                && (node.call("EXISTS", keys.leaseEpochKey(), keys.leaseOwnerKey())
-                                        .number(0)
-                                > 0
-                        || Canaries.existAny(primaries));
+        if (keys.isNamed() || CutOverMark.latestOf(keys, CutOverMark.read(node)).isPresent()) {
+            return false;
+        }
+        Reply leaseKeys = node.call("EXISTS", keys.leaseEpochKey(), keys.leaseOwnerKey());
+        return leaseKeys.number(0) > 0 || Canaries.existAny(primaries);
     }
 
     private StandbyState inspect(TargetNodes primaries) throws RetryLaterException, InterruptedException {
@@ -254,7 +250,7 @@ public final class PromotionRun {
         List<String> warnings = PromotionChecks.warnings(target, primaries, mark.selection());
         List<String> refusals = new ArrayList<>();
         if (state.pending() == Pending.NONE
-                && wallClockMillis.getAsLong() - mark.time().toEpochMilli() > REPEAT_WINDOW.toMillis()) {
+                && clocks.nowMillis() - mark.time().toEpochMilli() > REPEAT_WINDOW.toMillis()) {
             refusals.add("The target is not a standby. It was promoted at " + mark.time()
                     + ", and nothing has been copied to it since");
             promotedAt = null;
@@ -266,7 +262,7 @@ public final class PromotionRun {
             promotedAt = null;
         } else {
             progress.accept("Finishing the promotion that began at " + mark.time() + " ...");
-            CopyParts parts = newParts(mark.selection(), false);
+            CopyParts parts = newParts(mark.selection(), /* takesOver= */ false);
             try (LeaseKeeper lease = LeaseKeeper.start(parts.targetAccess(), parts.lease(), parts.options());
                     TargetNodes writer = parts.targetAccess().connect()) {
                 finish(writer, parts, lease, state);
@@ -284,7 +280,7 @@ public final class PromotionRun {
         if (assignment != null) { // a killed run may have ended the assignment, and left these
             node.call(parts.lease().membership().deleteLeasesCommand(assignment));
         }
-        Instant now = Instant.ofEpochSecond(wallClockMillis.getAsLong() / 1_000);
+        Instant now = Instant.ofEpochSecond(clocks.nowMillis() / 1_000);
         CutOverMark mark = new CutOverMark(parts.selection(), now, keys.name(), source);
         node.callInTransaction(
                 mark.writeCommand(shards),
@@ -300,7 +296,7 @@ public final class PromotionRun {
         if (state.pending() == Pending.EXPIRY_TIMES) {
             restoreExpiryTimes(writer, parts);
         }
-        new ValueWriter(writer, parts.targetAccess(), parts.options(), parts.warnings()).removeLeftovers(slot -> true);
+        parts.newValueWriter(writer).removeLeftovers(slot -> true);
         MetadataCleanup.run(writer, parts.targetAccess(), parts.lease(), parts.options(), lease);
         writer.recordsConnection().call(StandbyState.finishCommand(keys));
     }
@@ -308,18 +304,18 @@ public final class PromotionRun {
     private void restoreExpiryTimes(TargetNodes writer, CopyParts parts)
             throws RetryLaterException, InterruptedException {
         progress.accept("Restoring the original TTLs, which sync extended while catching up with the source ...");
-        long[] scanned = {0};
+        AtomicLong scanned = new AtomicLong();
         TargetKeyScan scan = new TargetSweep(writer, SlotSets.all(), parts.selection())
                 .expiryScan((database, key, millis) -> {
-                    scanned[0]++;
+                    scanned.incrementAndGet();
                     return TargetSweep.withoutGrace(database, key, millis);
                 });
-        long lastReportNanos = nanoClock.getAsLong();
+        long lastReportNanos = clocks.nowNanos();
         while (scan.scanNextPage()) {
             parts.lease().throwIfLost();
-            if (nanoClock.getAsLong() - lastReportNanos > REPORT_INTERVAL.toNanos()) {
-                lastReportNanos = nanoClock.getAsLong();
-                progress.accept(String.format(Locale.ROOT, "%,d keys processed ...", scanned[0]));
+            if (clocks.nowNanos() - lastReportNanos > REPORT_INTERVAL.toNanos()) {
+                lastReportNanos = clocks.nowNanos();
+                progress.accept(String.format(Locale.ROOT, "%,d keys processed ...", scanned.get()));
             }
         }
     }
@@ -343,12 +339,13 @@ public final class PromotionRun {
                 : String.join(", ", servers);
     }
 
+    /** @param takesOver whether their lease is taken from the running processes without waiting */
     private CopyParts newParts(KeySelection selection, boolean takesOver) {
         CopyOptions copyOptions = new CopyOptions().with(next -> {
             next.selection = new KeySelection(selection.databases(), selection.filter(), selection.mapping(), keys);
             next.promotes = takesOver;
             next.allowsUnfencedTarget = true; // the copy has been accepted, and only its end is left
         });
-        return CopyParts.create(target, "", copyOptions, progress, new Clocks(nanoClock, wallClockMillis));
+        return CopyParts.create(target, "", copyOptions, progress, clocks);
     }
 }

@@ -40,7 +40,7 @@ import org.slf4j.LoggerFactory;
  * <p>The stage exists only in memory. The target stores a coarser phase: CATCH_UP after a full copy, BEHIND if some keys may have grace, or
  * LIVE.
  */
-final class CatchUp implements StreamApplier.Inspector {
+final class CatchUp {
     private static final Logger LOG = LoggerFactory.getLogger(CatchUp.class);
     /** Beyond this many keys with grace, removing it takes a scan of the target. */
     private static final int MAX_LISTED_KEYS = 100_000;
@@ -133,9 +133,8 @@ final class CatchUp implements StreamApplier.Inspector {
         behindSinceNanos = clocks.nowNanos();
     }
 
-    /** Called with each batch of units before it is applied to the target. */
-    @Override
-    public void inspect(List<ReplicationUnit> units) throws RetryLaterException, InterruptedException {
+    /** Call it with each batch of units, at least one, before it is queued for the target. */
+    void inspect(List<ReplicationUnit> units) throws RetryLaterException, InterruptedException {
         expiringKeys.addFromStream(units);
         if (LiveDecision.mayRepair(stage) || units.stream().allMatch(ReplicationUnit::isEmpty)) {
             return;

@@ -72,7 +72,7 @@ record CopySession(
     }
 
     SourceLossGuard lossGuard() {
-        return new SourceLossGuard(parts.options(), parts.clocks(), store, shardNumber);
+        return parts.newLossGuard(store, shardNumber);
     }
 
     /**

@@ -55,7 +55,6 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     private final @Nullable SlotMigrationCoordinator migrations;
     private final CopyParts parts;
     private final CopySession session;
-    /** Applies the stream to the target. {@code holdAfter} pauses it at an offset, and {@code Long.MAX_VALUE} releases it. */
     private final StreamApplier applier;
     /** Decides and tracks the expiry times that a repair writes. */
     private final CatchUp catchUp;
@@ -96,7 +95,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
         this.store = session.suspectKeyStore();
         this.source = session.reader();
         this.parts = session.parts();
-        this.writer = new ValueWriter(session.primaries(), parts.targetAccess(), parts.options(), parts.warnings());
+        this.writer = parts.newValueWriter(session.primaries());
         this.translator = new KeyTranslator(source, parts.selection());
         this.batchStartNanos = parts.nowNanos() - READ_INTERVAL_NANOS;
         this.lastPersistNanos = batchStartNanos;
@@ -136,11 +135,11 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
             long pauseMillis = applier.appliedOffset() < generation.endOffset()
                     ? 4 * latencies.total().millis()
                     : 0;
+            long intervalNanos = READ_INTERVAL_NANOS + TimeUnit.MILLISECONDS.toNanos(pauseMillis);
             if (canAffordRead()
                     && mayRead
                     && !suspectKeys.isEmpty()
-                    && parts.nowNanos() - batchStartNanos
-                            >= READ_INTERVAL_NANOS + TimeUnit.MILLISECONDS.toNanos(pauseMillis)) {
+                    && parts.nowNanos() - batchStartNanos >= intervalNanos) {
                 readValues(suspectKeys.oldest(batchSize));
                 readNanos = parts.nowNanos() - batchStartNanos;
             }
@@ -247,8 +246,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     /** Drops a pending value if the stream uses its key after the offset of the read. The key stays suspect, and is read again. */
     @Override
     public void onKeyChanged(int database, byte[] key) {
-        pendingValues.computeIfPresent(
-                DatabaseKey.of(database, key), (same, value) -> isOutdated(value) ? null : value);
+        pendingValues.computeIfPresent(DatabaseKey.of(database, key), (_, value) -> isOutdated(value) ? null : value);
     }
 
     @Override
@@ -275,7 +273,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     private void release() {
         pendingValues.clear();
         applier.changedKeys().removeListener(this);
-        applier.holdAfter(Long.MAX_VALUE);
+        applier.releaseHold();
     }
 
     private void completeBatch(Generation generation) throws RetryLaterException, InterruptedException {

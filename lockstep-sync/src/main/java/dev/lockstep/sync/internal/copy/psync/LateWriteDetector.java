@@ -83,12 +83,10 @@ final class LateWriteDetector {
         this.session = session;
         this.clock = new TargetClock(session.primaries(), parts.clocks());
         this.expiries = new TargetExpiries(session, clock);
-        this.fieldExpiries = new FieldExpiries(
-                KeyHashes.newHasher(),
-                () -> parts.targetAccess().memory().bytesPerShard(MemoryBudget.Use.FIELD_EXPIRY_TIMES));
+        this.fieldExpiries =
+                new FieldExpiries(KeyHashes.newHasher(), parts.heapShare(MemoryBudget.Use.FIELD_EXPIRY_TIMES));
         this.repairs = new LateWriteRepairs(session, suspectKeys);
-        this.missingKeys =
-                new ExpiryTable(() -> parts.targetAccess().memory().bytesPerShard(MemoryBudget.Use.MISSING_KEYS));
+        this.missingKeys = new ExpiryTable(parts.heapShare(MemoryBudget.Use.MISSING_KEYS));
     }
 
     TargetExpiries expiries() {
@@ -122,15 +120,13 @@ final class LateWriteDetector {
             } else if (command != null) {
                 int[] keyIndexes = command.keyPositions().indexesOrEmpty(each.args());
                 for (int keyIndex : keyIndexes) {
-                    Check check = newCheck(
-                            each, keyIndex, KeyUse.of(command, each.args(), keyIndexes, keyIndex), withProbes.size());
+                    KeyUse use = KeyUse.of(command, each.args(), keyIndexes, keyIndex);
+                    Check check = newCheck(each, keyIndex, use, withProbes.size());
                     if (check != null) {
                         checks.add(check);
                         if (check.expireAtMillis() == UNKNOWN) {
-                            withProbes.add(new TargetCommand(
-                                    each.database(),
-                                    query.commandFor(each.args().bytes(keyIndex)),
-                                    ExpectedReply.ANY));
+                            RespCommand probe = query.commandFor(each.args().bytes(keyIndex));
+                            withProbes.add(new TargetCommand(each.database(), probe, ExpectedReply.ANY));
                         }
                     }
                 }
@@ -176,7 +172,7 @@ final class LateWriteDetector {
             repairs.addWritten(each);
         } else if (command != null) {
             switch (fieldExpiries.onCommitted(command, each, reply, clock, lagging)) {
-                case LATE -> repairs.add(each, 1);
+                case LATE -> repairs.add(each, /* keyIndex= */ 1);
                 case UNCERTAIN -> repairs.addWritten(each);
                 case IN_TIME -> {}
             }
@@ -220,7 +216,7 @@ final class LateWriteDetector {
     PendingChecks prepareCrossSlot(TargetCommand command) throws RetryLaterException, InterruptedException {
         Map<Check, ExpiryQuery.PendingExpiry> pending = new LinkedHashMap<>();
         for (int keyIndex : inputIndexes(command.args())) {
-            Check check = newCheck(command, keyIndex, KeyUse.READ, -1);
+            Check check = newCheck(command, keyIndex, KeyUse.READ, /* probeIndex= */ -1);
             if (check != null) {
                 pending.put(
                         check,

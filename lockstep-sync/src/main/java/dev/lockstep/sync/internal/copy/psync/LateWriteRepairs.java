@@ -13,13 +13,18 @@ final class LateWriteRepairs {
 
     private static final long READ_RETRY_NANOS = TimeUnit.SECONDS.toNanos(30);
 
+    /** Whether the source lets single keys be read, which a repair needs. */
+    private enum ReadAccess {
+        UNTESTED,
+        ALLOWED,
+        REFUSED
+    }
+
     private final CopySession session;
     private final SuspectKeys suspectKeys;
 
     private long nextReadNanos;
-    private boolean hasTestedRead;
-
-    private boolean canReadSource = true;
+    private ReadAccess readAccess = ReadAccess.UNTESTED;
 
     LateWriteRepairs(CopySession session, SuspectKeys suspectKeys) {
         this.session = session;
@@ -49,22 +54,22 @@ final class LateWriteRepairs {
     private boolean canRead(DatabaseKey key) throws InterruptedException {
         KeySelection selection = session.parts().selection();
         // The test holds up the stream, so it is skipped while the link is slow.
-        if (!hasTestedRead
+        if (readAccess == ReadAccess.UNTESTED
                 && session.source().timeline().replyDelayMillis() == 0
                 && session.parts().nowNanos() - nextReadNanos >= 0
                 && selection.selectsUserKey(key)) {
-            hasTestedRead = true;
+            readAccess = ReadAccess.ALLOWED;
             try {
                 new KeyTranslator(session.reader(), selection).read(List.of(key));
             } catch (DivergenceException e) {
-                canReadSource = false;
+                readAccess = ReadAccess.REFUSED;
             } catch (RetryLaterException e) {
-                hasTestedRead = false;
+                readAccess = ReadAccess.UNTESTED;
                 nextReadNanos = session.parts().nowNanos() + READ_RETRY_NANOS;
             } catch (SourceReader.ValueTooLargeException e) {
                 // the repair handles it
             }
         }
-        return canReadSource;
+        return readAccess != ReadAccess.REFUSED;
     }
 }

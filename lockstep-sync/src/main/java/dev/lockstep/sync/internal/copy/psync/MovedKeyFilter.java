@@ -9,7 +9,6 @@ import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.transfer.source.PrimaryPolls;
 import dev.lockstep.sync.internal.transfer.source.SlotHistory;
 import dev.lockstep.sync.internal.transfer.spool.Generation;
-import dev.lockstep.sync.internal.transfer.target.KeyHashes;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
@@ -85,7 +84,7 @@ final class MovedKeyFilter {
         this.suspectKeys = suspectKeys;
         this.polls = session.source().polls();
         this.hasUnmarkedCleanups = hasUnmarkedCleanups;
-        this.reusedKeys = new ReusedKeys(generation, polls.slots(), KeyHashes::newSet);
+        this.reusedKeys = new ReusedKeys(generation, polls.slots());
     }
 
     /**

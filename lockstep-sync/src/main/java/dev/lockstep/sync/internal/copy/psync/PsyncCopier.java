@@ -5,7 +5,6 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.copy.copier.CopyEvents;
 import dev.lockstep.sync.internal.copy.copier.CopyParts;
-import dev.lockstep.sync.internal.copy.copier.CopyThread;
 import dev.lockstep.sync.internal.copy.copier.ShardProgress;
 import dev.lockstep.sync.internal.copy.copier.SourceCopier;
 import dev.lockstep.sync.internal.copy.copier.SourceCopier.Backlog;
@@ -248,7 +247,7 @@ public final class PsyncCopier implements SourceCopier {
 
     @Override
     public Backlog backlog() {
-        return shardCopies.stream().map(ShardCopy::backlog).reduce(Backlog.NONE, Backlog::plus);
+        return ShardCopy.backlogOf(shardCopies);
     }
 
     @Override
@@ -266,7 +265,7 @@ public final class PsyncCopier implements SourceCopier {
         boolean allReached = !progress.isEmpty();
         for (SyncProgress.Lane shard : progress) {
             if (shard.phase() == SyncProgress.Phase.LIVE && shard.problem().isEmpty()) {
-                allReached &= shard.applied() >= goalOffsets.computeIfAbsent(shard.shard(), first -> shard.written());
+                allReached &= shard.applied() >= goalOffsets.computeIfAbsent(shard.shard(), _ -> shard.written());
             } else {
                 goalOffsets.remove(shard.shard());
                 allReached = false;
@@ -296,8 +295,7 @@ public final class PsyncCopier implements SourceCopier {
 
     /** Stops all shards' copies after the transactions in flight. */
     void stopAll() {
-        CopyThread.stopAll(shardCopies, parts.targetAccess().timeout());
-        ShardCopy.releaseAll(shardCopies);
+        ShardCopy.stopAndRelease(shardCopies, parts.targetAccess().timeout());
     }
 
     @Override

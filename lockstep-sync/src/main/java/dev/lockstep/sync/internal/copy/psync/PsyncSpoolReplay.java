@@ -7,10 +7,10 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncListener;
 import dev.lockstep.sync.internal.copy.copier.CopyEvents;
 import dev.lockstep.sync.internal.copy.copier.CopyParts;
-import dev.lockstep.sync.internal.copy.copier.CopyThread;
 import dev.lockstep.sync.internal.copy.copier.DrainWait;
 import dev.lockstep.sync.internal.copy.copier.SourceCopier.Backlog;
 import dev.lockstep.sync.internal.copy.copier.SpoolReplay;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.server.DeploymentIdentity;
 import dev.lockstep.sync.internal.transfer.server.PsyncName;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
@@ -41,7 +41,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.function.IntPredicate;
-import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -54,16 +53,14 @@ public final class PsyncSpoolReplay implements SpoolReplay {
     private record ShardSpool(Spool spool, Generation generation, PrimaryPolls.Saved saved) {}
 
     private final List<Path> directories;
-    private final LongSupplier nanoClock;
-    private final LongSupplier wallClockMillis;
+    private final Clocks clocks;
     private final Map<Integer, ShardSpool> spools = new HashMap<>();
     private CopyRecord copy = CopyRecord.EMPTY;
 
     /** @param directories each is the spool directory of a process */
-    public PsyncSpoolReplay(List<Path> directories, LongSupplier nanoClock, LongSupplier wallClockMillis) {
+    public PsyncSpoolReplay(List<Path> directories, Clocks clocks) {
         this.directories = directories;
-        this.nanoClock = nanoClock;
-        this.wallClockMillis = wallClockMillis;
+        this.clocks = clocks;
     }
 
     @Override
@@ -137,7 +134,7 @@ public final class PsyncSpoolReplay implements SpoolReplay {
                     && continuesTarget(record, generation)
                     && (best == null || generation.endOffset() > best.generation.endOffset())) {
                 PrimaryPolls.Saved saved =
-                        PrimaryPolls.decode(spool.pollsFile().read(), nanoClock, wallClockMillis.getAsLong());
+                        PrimaryPolls.decode(spool.pollsFile().read(), clocks.nanos(), clocks.nowMillis());
                 spools.put(record.shardNumber(), new ShardSpool(spool, generation, saved));
                 unused = best == null ? null : best.spool;
             }
@@ -190,8 +187,9 @@ public final class PsyncSpoolReplay implements SpoolReplay {
         parts.libraries().expectShards(coverage.shardNames().keySet());
         List<ShardCopy> copies = new ArrayList<>();
         try (ServerAccess source = ServerAccess.ofLost(sourceMode(records), versions);
-                AbandonmentWatcher abandonment = AbandonmentWatcher.start(source, "sync", nanoClock)) {
-            PsyncSourceFactory psync = new PsyncSourceFactory(source, PsyncName.DEFAULT, nanoClock, wallClockMillis);
+                AbandonmentWatcher abandonment = AbandonmentWatcher.start(source, "sync", clocks.nanos())) {
+            PsyncSourceFactory psync =
+                    new PsyncSourceFactory(source, PsyncName.DEFAULT, clocks.nanos(), clocks.wallMillis());
             try {
                 for (ShardRecord record : records) {
                     ShardSpool found = spools.remove(record.shardNumber());
@@ -212,11 +210,11 @@ public final class PsyncSpoolReplay implements SpoolReplay {
                     }
                 }
                 copies.forEach(ShardCopy::start);
-                Backlog left = DrainWait.await(backlogOf(copies), () -> backlogOf(copies), nanoClock, progress);
+                Backlog left = DrainWait.await(
+                        ShardCopy.backlogOf(copies), () -> ShardCopy.backlogOf(copies), clocks.nanos(), progress);
                 return new Result(left.bytes(), left.isDrained() ? "" : describeStall(copies));
             } finally {
-                CopyThread.stopAll(copies, parts.targetAccess().timeout());
-                ShardCopy.releaseAll(copies);
+                ShardCopy.stopAndRelease(copies, parts.targetAccess().timeout());
             }
         }
     }
@@ -232,22 +230,21 @@ public final class PsyncSpoolReplay implements SpoolReplay {
     private Map<Integer, BitSet> heldSlots(List<ShardRecord> records) {
         Map<Integer, BitSet> slotsByShard = new HashMap<>();
         BitSet taken = new BitSet();
-        for (boolean onlyKept : List.of(true, false)) {
-            for (ShardRecord record : records) {
-                BitSet slots = SlotRange.toSet(record.slots());
-                slots.andNot(taken);
-                if (onlyKept) {
-                    ShardSpool found = spools.get(record.shardNumber());
-                    slots.and(
-                            found == null
-                                    ? new BitSet()
-                                    : found.saved.polls().slots().stayingSlots());
-                }
-                taken.or(slots);
-                slotsByShard
-                        .computeIfAbsent(record.shardNumber(), number -> new BitSet())
-                        .or(slots);
-            }
+        // First each shard gets the slots that are staying there.
+        for (ShardRecord record : records) {
+            ShardSpool found = spools.get(record.shardNumber());
+            BitSet staying = SlotRange.toSet(record.slots());
+            staying.and(
+                    found == null ? new BitSet() : found.saved.polls().slots().stayingSlots());
+            staying.andNot(taken);
+            taken.or(staying);
+            slotsByShard.put(record.shardNumber(), staying);
+        }
+        for (ShardRecord record : records) {
+            BitSet rest = SlotRange.toSet(record.slots());
+            rest.andNot(taken);
+            taken.or(rest);
+            Objects.requireNonNull(slotsByShard.get(record.shardNumber())).or(rest);
         }
         return slotsByShard;
     }
@@ -259,10 +256,6 @@ public final class PsyncSpoolReplay implements SpoolReplay {
             return source.mode();
         }
         return records.size() > 1 ? Deployment.Mode.CLUSTER : Deployment.Mode.STANDALONE;
-    }
-
-    private static Backlog backlogOf(List<ShardCopy> copies) {
-        return copies.stream().map(ShardCopy::backlog).reduce(Backlog.NONE, Backlog::plus);
     }
 
     private static String describeStall(List<ShardCopy> copies) {

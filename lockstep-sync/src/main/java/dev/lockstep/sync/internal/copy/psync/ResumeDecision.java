@@ -34,9 +34,7 @@ enum ResumeDecision {
      * @param snapshotId which snapshot it has; null if none
      * @param resumeRefused whether the source was asked to continue a stream that the target has followed, and began a new one
      */
-    record SpoolState(boolean hasStream, @Nullable String snapshotId, boolean resumeRefused) {
-        static final SpoolState EMPTY = new SpoolState(false, null, false);
-    }
+    record SpoolState(boolean hasStream, @Nullable String snapshotId, boolean resumeRefused) {}
 
     /**
      * @param record null if the target has none

@@ -8,10 +8,10 @@ import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.format.internal.key.KeyHashSet;
 import dev.lockstep.sync.internal.transfer.source.SlotHistory;
 import dev.lockstep.sync.internal.transfer.spool.Generation;
+import dev.lockstep.sync.internal.transfer.target.KeyHashes;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,17 +22,15 @@ final class ReusedKeys {
 
     private final Generation generation;
     private final SlotHistory slots;
-    private final Supplier<KeyHashSet> newKeySet;
     private final Map<DatabaseKey, Long> lastUseOffsets = new HashMap<>();
     private KeyHashSet deleted;
     private @Nullable CommandStream stream;
     private long offset = -1;
 
-    ReusedKeys(Generation generation, SlotHistory slots, Supplier<KeyHashSet> newKeySet) {
+    ReusedKeys(Generation generation, SlotHistory slots) {
         this.generation = generation;
         this.slots = slots;
-        this.newKeySet = newKeySet;
-        this.deleted = newKeySet.get();
+        this.deleted = KeyHashes.newSet();
     }
 
     /** Reads from a unit up to an offset, and returns whether the spool reaches that far. Units must come in stream order. */
@@ -43,7 +41,7 @@ final class ReusedKeys {
                     generation.stream(), from.endOffset(), from.databaseAfter(), CommandStream.MAX_BULK_BYTES);
             stream = ahead;
             lastUseOffsets.clear();
-            deleted = newKeySet.get();
+            deleted = KeyHashes.newSet();
             append(from);
         }
         while (offset < endOffset) {
@@ -62,8 +60,10 @@ final class ReusedKeys {
             RespCommand args = unit.command(i);
             ReplicatedCommand command = ReplicatedCommand.of(args);
             // A key that a module's command has created is found by its next deletion.
-            for (int index :
-                    command == null ? new int[0] : command.keyPositions().indexesOrEmpty(args)) {
+            if (command == null) {
+                continue;
+            }
+            for (int index : command.keyPositions().indexesOrEmpty(args)) {
                 if (slots.migrationAt(args.slot(index), offset) == null) {
                     continue;
                 }

@@ -28,6 +28,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.BitSet;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
@@ -144,12 +145,10 @@ final class ShardCopy extends CopyThread {
         if (coverage != null) {
             coverage.setReceiver(shardNumber, receiver);
         }
-        this.suspectKeys = new SuspectKeys(
-                parts.selection(), () -> parts.targetAccess().memory().bytesPerShard(MemoryBudget.Use.SUSPECT_KEYS));
+        this.suspectKeys = new SuspectKeys(parts.selection(), parts.heapShare(MemoryBudget.Use.SUSPECT_KEYS));
 
         this.progress = new ShardProgress(shard, parts::nowNanos, events, receiver.timeline());
-        this.reader = new SourceReader(
-                shard, newNodes(), () -> parts.targetAccess().memory().bytesPerShard(MemoryBudget.Use.REPAIRS));
+        this.reader = new SourceReader(shard, newNodes(), parts.heapShare(MemoryBudget.Use.REPAIRS));
     }
 
     int number() {
@@ -225,7 +224,13 @@ final class ShardCopy extends CopyThread {
         receiver.close();
     }
 
-    static void releaseAll(List<ShardCopy> copies) {
+    static SourceCopier.Backlog backlogOf(List<ShardCopy> copies) {
+        return copies.stream().map(ShardCopy::backlog).reduce(SourceCopier.Backlog.NONE, SourceCopier.Backlog::plus);
+    }
+
+    /** Stops the copies after the transactions in flight, and frees their spools. */
+    static void stopAndRelease(List<ShardCopy> copies, Duration timeout) {
+        stopAll(copies, timeout);
         boolean interrupted = Thread.interrupted(); // the spools' file channels refuse an interrupted thread
         copies.forEach(ShardCopy::release);
         if (interrupted) {
@@ -305,9 +310,8 @@ final class ShardCopy extends CopyThread {
             forbidInterrupt();
             bytesAfterDrain = OptionalLong.empty();
             if (coverage != null) {
-                // Until the next session, other shards must assume that the applied offset is unknown (-1), and that
-                // this shard's keys may have postponed expiry times (true).
-                coverage.setAppliedOffset(shardNumber, -1, true);
+                // Until the next session, the other shards must assume the worst.
+                coverage.setAppliedOffset(shardNumber, SlotCoverage.UNKNOWN_OFFSET, /* delaysExpiry= */ true);
             }
         }
     }
@@ -347,7 +351,6 @@ final class ShardCopy extends CopyThread {
             session.evictions().requireEvictionStopped(); // before the source makes a snapshot
         } else {
             session.evictions().check();
-            // Canaries are markers in the target that reveal data loss there.
             stored = store.watchCanaries(latest).check();
         }
         ShardRecordWriter recordWriter = new ShardRecordWriter(session, stored);
@@ -367,11 +370,9 @@ final class ShardCopy extends CopyThread {
         // From here until the stream is followed, a stop may interrupt the thread, because the next session can resume
         // at any point.
         allowInterrupt();
-        // The receiver gets the highest, or -1 if there is none.
         Map<Integer, Long> checkpoints = stored == null ? Map.of() : store.readCheckpoints(stored);
-        ShardReceiver.Resumed resumed = receiver.resume(
-                stored,
-                checkpoints.values().stream().mapToLong(Long::longValue).max().orElse(-1));
+        long maxAppliedOffset = checkpoints.isEmpty() ? -1 : Collections.max(checkpoints.values());
+        ShardReceiver.Resumed resumed = receiver.resume(stored, maxAppliedOffset);
         Generation generation = resumed.generation();
         LOG.debug(
                 "Resuming source shard {} ({}): action={}, phase saved on the target={}, spool={}",
@@ -403,11 +404,12 @@ final class ShardCopy extends CopyThread {
                 migrations.setGeneration(generation);
             }
             if (recordWriter.phase() == ShardRecord.Phase.COPY) {
-                // Copy all keys of a non-cluster source (null), or the slots of an established shard. A new shard
-                // copies the slots that it owns or imports, and must still have them afterwards.
-                if (migrations == null || takeover != null) {
-                    fullCopy.run(recordWriter, migrations == null ? null : ownedSlots(), ownedSlots());
+                if (migrations == null) {
+                    fullCopy.run(recordWriter, /* ownSlots= */ null, ownedSlots());
+                } else if (takeover != null) {
+                    fullCopy.run(recordWriter, ownedSlots(), ownedSlots());
                 } else {
+                    // A new shard copies the slots that it owns or imports, and must still have them afterwards.
                     SlotMigrationCoordinator.SnapshotSlots slots = migrations.prepareNewShard();
                     fullCopy.run(recordWriter, slots.copied(), slots.replaced());
                     migrations.takeover().checkSlotsKept(slots.copied());

@@ -12,7 +12,6 @@ import dev.lockstep.sync.internal.transfer.apply.FunctionLibraries;
 import dev.lockstep.sync.internal.transfer.apply.SharedLibraries;
 import dev.lockstep.sync.internal.transfer.apply.SnapshotCopier;
 import dev.lockstep.sync.internal.transfer.apply.SnapshotInspector;
-import dev.lockstep.sync.internal.transfer.apply.ValueWriter;
 import dev.lockstep.sync.internal.transfer.spool.Generation;
 import dev.lockstep.sync.internal.transfer.spool.KeyList;
 import dev.lockstep.sync.internal.transfer.spool.SnapshotFile;
@@ -38,9 +37,8 @@ import org.jspecify.annotations.Nullable;
  * Copies the snapshot of one source shard, and removes the target's keys that the snapshot lacks. Its position is saved in the shard's
  * progress record in the target, so that an interrupted copy can resume. Confined to one thread.
  *
- * <p>The snapshot is read from a {@code Generation}: a snapshot buffered on disk, with the replication stream that follows it. Expiry times
- * are postponed, so that no key expires in the target before the stream can renew it. This class lists the expiring keys, so that their
- * true times can be restored later.
+ * <p>Expiry times are postponed, so that no key expires in the target before the stream can renew it. This class lists the expiring keys,
+ * so that their true times can be restored later.
  */
 final class ShardFullCopy implements AutoCloseable {
 
@@ -89,7 +87,6 @@ final class ShardFullCopy implements AutoCloseable {
                 SlotRange.of(session.slots().get()),
                 RdbSplitter.factsOf(Objects.requireNonNull(generation.snapshot()))
                         .slotImports());
-        // Canaries are markers that later reveal data loss in the target.
         session.store().watchCanaries(initialRecord).write();
         recordWriter.write(initialRecord);
         // A full copy overwrites everything, so no key is suspected of differing any more.
@@ -115,8 +112,7 @@ final class ShardFullCopy implements AutoCloseable {
                     "Internal error: the snapshot was discarded before it was copied to the target");
         }
         // Delete the partly built large values of an earlier attempt.
-        new ValueWriter(session.primaries(), parts.targetAccess(), parts.options(), parts.warnings())
-                .removeLeftovers(session.slots().get()::get);
+        parts.newValueWriter(session.primaries()).removeLeftovers(session.slots().get()::get);
         SnapshotCopier copier = new SnapshotCopier(
                 snapshot,
                 session.primaries(),
@@ -135,18 +131,13 @@ final class ShardFullCopy implements AutoCloseable {
         // List the expiring keys only if exactly the shard's current slots are copied. A source that is not a cluster
         // (ownSlots is null) needs no list: one scan of the target finds its expiring keys.
         listsExpiringKeys = session.slots().get().equals(ownSlots);
-        Observer observer = new Observer(
-                copier,
-                snapshot,
-                recordWriter,
-                ownSlots,
-                isTargetEmpty
-                        ? null
-                        : KeyHashes.newBoundedSet(parts.targetAccess().memory()));
+        KeyHashSet snapshotKeys = isTargetEmpty
+                ? null
+                : KeyHashes.newBoundedSet(parts.targetAccess().memory());
+        Observer observer = new Observer(copier, snapshot, recordWriter, ownSlots, snapshotKeys);
         copyFrom(copier, snapshot, record.snapshotPosition(), observer);
         copier.facts().skippedModuleTypes().forEach(type -> parts.warnings().accept(ModuleData.notCopiedWarning(type)));
         session.progress().onSnapshotProgress(snapshot.length(), snapshot.length(), copier.keysRead());
-        KeyHashSet snapshotKeys = observer.snapshotKeys;
         if (snapshotKeys != null) {
             deleteAllExcept(snapshotKeys, sweep, preexisting);
             // If the keys' hashes do not fit into memory at once, each partition needs its own pass.

@@ -23,15 +23,15 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Owns one source shard's replication connection and its spool. Serves one {@link ShardCopy}. Thread-safe.
- */
+/** Owns one source shard's replication connection and its spool. Serves one {@link ShardCopy}. Thread-safe. */
 final class ShardReceiver implements SourceListener, AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(ShardReceiver.class);
 
     /** How long to wait for the first byte of a snapshot. */
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    private static final long POLL_MILLIS = 100;
 
     private final Spool spool;
     private final PsyncSource source;
@@ -79,9 +79,7 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
     record Resumed(ResumeDecision decision, Generation generation) {}
 
     /**
-     * Chooses the generation from which the copy continues, and starts the replication connection. In order of preference, the copy
-     * continues the spooled stream, requests the stream from the target's offset, finishes a partly copied snapshot, starts over with the
-     * spooled snapshot, or requests a new snapshot.
+     * Chooses the generation from which the copy continues, as {@link ResumeDecision} says, and starts the replication connection.
      *
      * @param record the shard's progress record in the target; null if there is none
      * @param maxAppliedOffset the highest stream offset that any target slot has applied since that record's snapshot; -1 if none has
@@ -162,13 +160,13 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
     }
 
     private synchronized Generation awaitSnapshot() throws RetryLaterException, InterruptedException {
-        for (long remainingMillis = TIMEOUT.toMillis(); remainingMillis > 0; remainingMillis -= 100) {
+        for (long remainingMillis = TIMEOUT.toMillis(); remainingMillis > 0; remainingMillis -= POLL_MILLIS) {
             Generation current = spool.current();
             if (current != null && current.snapshot() != null) {
                 return current;
             }
             checkStopped();
-            wait(100);
+            wait(POLL_MILLIS);
         }
         throw new RetryLaterException(Message.join(
                 Message.Separator.SEMICOLON,

@@ -173,9 +173,8 @@ final class ShardSupervisor {
     /** Whether no slot has moved for a while, and each primary agrees with the topology. */
     private boolean slotsAreStable() throws InterruptedException {
         try {
-            for (long startNanos = clocks.nowNanos();
-                    clocks.nowNanos() - startNanos < STABLE_NANOS;
-                    Thread.sleep(POLL_MILLIS)) {
+            long startNanos = clocks.nowNanos();
+            while (clocks.nowNanos() - startNanos < STABLE_NANOS) {
                 for (Shard shard : copier.shards()) {
                     if (shard.slots().isEmpty() && !options.member.isOnly()) {
                         continue;
@@ -188,6 +187,7 @@ final class ShardSupervisor {
                         return false;
                     }
                 }
+                Thread.sleep(POLL_MILLIS);
             }
             return true;
         } catch (RetryLaterException | SlotsMovedException e) {

@@ -46,7 +46,7 @@ final class SlotCoverage {
         /** This shard's applied offset when another shard last took over slots from it; -1 if that never happened. */
         long lastTransferOffset = -1;
 
-        long appliedOffset = -1;
+        long appliedOffset = UNKNOWN_OFFSET;
         boolean delaysExpiry = true;
 
         /** Whether a promotion has stopped the stream, and the copy has applied all of it that it can. */
@@ -87,6 +87,9 @@ final class SlotCoverage {
     /** The holder of a slot that no shard's stream covers. */
     static final int NO_HOLDER = -1;
 
+    /** The applied offset of a copy that is not following its stream. It reaches no other offset. */
+    static final long UNKNOWN_OFFSET = -1;
+
     private final Map<Integer, ShardState> states = new HashMap<>();
     /** The holder of each slot. The array is replaced and never changed, so readers need no lock. */
     private volatile int[] holders = new int[0];
@@ -96,7 +99,6 @@ final class SlotCoverage {
 
     private volatile @Nullable Message orderLostReason;
 
-    /** Adds a shard with its slots. */
     synchronized void addShard(int shardNumber, String shardName, BitSet slots) {
         states.put(shardNumber, new ShardState(shardName, (BitSet) slots.clone()));
         rebuildHolders();
@@ -203,7 +205,9 @@ final class SlotCoverage {
      */
     synchronized void setSynced(int shardNumber, @Nullable Long nanos, boolean hasEnded) {
         ShardState state = stateOf(shardNumber);
-        state.syncedNanos = nanos == null ? state.syncedNanos : nanos;
+        if (nanos != null) {
+            state.syncedNanos = nanos;
+        }
         state.hasEnded = hasEnded;
     }
 
@@ -314,7 +318,7 @@ final class SlotCoverage {
     }
 
     /**
-     * Records that the target has a shard's stream up to an offset; -1 if that is unknown.
+     * Records that the target has a shard's stream up to an offset, which may be {@link #UNKNOWN_OFFSET}.
      *
      * @param delaysExpiry whether the shard's copy extends expiry times by a grace period, as it does while it lags
      */
@@ -361,7 +365,6 @@ final class SlotCoverage {
         return await(offsets, nanoClock, timeoutNanos);
     }
 
-    /** Records that a shard's copy has stopped waiting. */
     synchronized void clearWait(int shardNumber) {
         stateOf(shardNumber).awaitedOffsets = null;
     }
@@ -387,7 +390,6 @@ final class SlotCoverage {
                 });
     }
 
-    /** Records that the order between the streams is no longer known. */
     void markOrderLost(Message reason) {
         orderLostReason = reason;
     }

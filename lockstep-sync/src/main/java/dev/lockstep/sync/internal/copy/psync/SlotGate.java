@@ -12,8 +12,6 @@ import dev.lockstep.topology.Message;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.function.LongSupplier;
-import java.util.function.Supplier;
 
 /**
  * Keeps the writes to a migrating slot in order while a Redis Cluster is copied. Each source shard's replication stream is applied by its
@@ -27,29 +25,23 @@ final class SlotGate {
 
     private static final long LONG_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+    private final CopySession session;
     private final int shardNumber;
     /** The holder of each slot, shared by the threads of all shards. */
     private final SlotCoverage coverage;
 
     private final KeySelection selection;
     private final SourceNodes nodes;
-    private final LongSupplier nanoClock;
     /** Waits for the threads of other shards, and makes this shard the holder of the slots that have migrated to it. */
     private final SlotTakeover takeover;
 
-    private final Supplier<Latencies> latencies;
-    private final ShardReceiver receiver;
-
     SlotGate(CopySession session, SlotCoverage coverage, SourceNodes nodes, SlotTakeover takeover) {
+        this.session = session;
         this.shardNumber = session.shardNumber();
         this.coverage = coverage;
         this.selection = session.parts().selection();
         this.nodes = nodes;
-        this.nanoClock = session.parts()::nowNanos;
         this.takeover = takeover;
-
-        this.latencies = session::latencies;
-        this.receiver = session.source();
     }
 
     /**
@@ -112,32 +104,29 @@ final class SlotGate {
             }
         }
         slots.removeIf(slot -> !selection.hasSourceSlot(slot));
-        // A unit that only deletes keys, in slots that another shard has taken over from this shard, has three
-        // outcomes.
-        // SKIP: it comes after the takeover, and only cleans up keys that were left behind.
-        // ORDER_UNKNOWN: it had been applied before the takeover, and is being replayed because the target lost that
-        // write. By now it could delete the new holder's keys.
-        // Null: a slot is migrating back, so the unit is treated like any other.
-        MovedSlotDecision removal =
-                onlyDeletes && slots.stream().allMatch(slot -> coverage.hasTransferred(shardNumber, slot))
-                        ? MovedSlotDecision.ofRemoval(
-                                ownView(), slots, unit.endOffset(), coverage.lastTransferOffset(shardNumber))
-                        : null;
-        if (removal == MovedSlotDecision.ORDER_UNKNOWN) {
-            throw new SlotsMovedException(Message.of("sync.slots.deletes-lost"));
-        }
-        if (removal == MovedSlotDecision.SKIP) {
-            return false;
+        if (onlyDeletes && slots.stream().allMatch(slot -> coverage.hasTransferred(shardNumber, slot))) {
+            // Null if a slot is migrating back, so that the unit is treated like any other.
+            MovedSlotDecision removal = MovedSlotDecision.ofRemoval(
+                    ownView(), slots, unit.endOffset(), coverage.lastTransferOffset(shardNumber));
+            if (removal == MovedSlotDecision.SKIP) {
+                return false; // it only cleans up keys that were left behind
+            }
+            if (removal == MovedSlotDecision.ORDER_UNKNOWN) {
+                // The target has lost this write. Replayed after the takeover, it could delete the new holder's keys.
+                throw new SlotsMovedException(Message.of("sync.slots.deletes-lost"));
+            }
         }
         // For the slots that other shards hold, wait until their threads have applied their streams up to their
         // primaries' current offsets.
         slots.removeIf(slot -> coverage.holder(slot) == shardNumber);
         takeover.awaitOrder(slots, unit.endOffset());
-        return receiver.isSuspended() || !isStaleRestore(unit);
+        return session.source().isSuspended() || !isStaleRestore(unit);
     }
 
     private SlotView ownView() throws RetryLaterException, InterruptedException {
-        return receiver.isSuspended() ? coverage.views(shardNumber).lastKnown().slots() : takeover.readOwnView();
+        return session.source().isSuspended()
+                ? coverage.views(shardNumber).lastKnown().slots()
+                : takeover.readOwnView();
     }
 
     /**
@@ -157,8 +146,8 @@ final class SlotGate {
 
     /** Whether a wait that ends now took over a second longer than network latency explains, so that the copy now lags. */
     boolean hasWaitedLong(long startNanos) {
-        return nanoClock.getAsLong() - startNanos
-                > LONG_WAIT_NANOS
-                        + TimeUnit.MILLISECONDS.toNanos(latencies.get().allowanceMillis());
+        long waitedNanos = session.parts().nowNanos() - startNanos;
+        long allowanceNanos = TimeUnit.MILLISECONDS.toNanos(session.latencies().allowanceMillis());
+        return waitedNanos > LONG_WAIT_NANOS + allowanceNanos;
     }
 }

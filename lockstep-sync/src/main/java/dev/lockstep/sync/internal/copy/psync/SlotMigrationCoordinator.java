@@ -22,8 +22,6 @@ import org.jspecify.annotations.Nullable;
  * Wires one source shard's copy to the classes that keep writes in order while slots migrate: the old owner's commands must reach the
  * target before the new owner's. It implements their callbacks, and keeps health checks and progress reports going while the copy waits for
  * another shard. Confined to one thread.
- *
- * <p>"Grace" is the extension of expiry times that a lagging copy writes, and removes once it has caught up.
  */
 final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
 
@@ -31,9 +29,7 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
 
     private final CopySession session;
     private final ShardRecordWriter recordWriter;
-    /**
-     * Shared by all shards: each copy's applied offset, and each slot's holder (the shard from whose stream the slot's writes are taken).
-     */
+    /** Shared by all shards: each copy's applied offset, and each slot's holder. */
     private final SlotCoverage coverage;
     /** Waits for a slot's previous holder, and then makes this shard the holder. */
     private final SlotTakeover takeover;
@@ -250,9 +246,8 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
     void publishProgress() throws RetryLaterException, InterruptedException {
         if (applier != null) {
             applier.awaitSuspectKeysStored(); // a shard that takes slots over reads them
-            // The last argument: unless the copy is live, its expiry times may have grace.
-            coverage.setAppliedOffset(
-                    session.shardNumber(), withFinalMarker(applier.appliedOffset()), !recordWriter.isLive());
+            boolean mayHaveGrace = !recordWriter.isLive();
+            coverage.setAppliedOffset(session.shardNumber(), withFinalMarker(applier.appliedOffset()), mayHaveGrace);
         }
     }
 

@@ -230,10 +230,11 @@ final class SlotTakeover {
         Map<Integer, SourceNodes.SlotsAtPosition> holderViews = new HashMap<>();
         for (int slot = slots.nextSetBit(0); slot >= 0; slot = slots.nextSetBit(slot + 1)) {
             int holder = coverage.holder(slot);
-            if (holder != shardNumber) {
-                holders.put(slot, holder);
+            if (holder == shardNumber) {
+                continue;
             }
-            if (holder != shardNumber && holder != SlotCoverage.NO_HOLDER && !holderViews.containsKey(holder)) {
+            holders.put(slot, holder);
+            if (holder != SlotCoverage.NO_HOLDER && !holderViews.containsKey(holder)) {
                 holderViews.put(holder, coverage.views(holder).read(nodes));
             }
         }
@@ -269,12 +270,8 @@ final class SlotTakeover {
         for (Map.Entry<Integer, SourceNodes.SlotsAtPosition> each :
                 views.holderViews().entrySet()) {
             String shard = coverage.shardName(each.getKey());
-            String replicationId = each.getValue().position().replicationId();
-            if (!coverage.views(each.getKey())
-                    .read(nodes)
-                    .position()
-                    .replicationId()
-                    .equals(replicationId)) {
+            Position current = coverage.views(each.getKey()).read(nodes).position();
+            if (!current.replicationId().equals(each.getValue().position().replicationId())) {
                 throw new RetryLaterException(Message.of("sync.slots.export-failover", shard));
             }
         }
@@ -300,12 +297,9 @@ final class SlotTakeover {
                 if (decision == MovedSlotDecision.TAKE_OVER && (takesAll || isReached.test(slot))) {
                     gained.set(slot);
                     SourceNodes.SlotsAtPosition former = views.holderViews().get(holder);
-                    coverage.handoffs()
-                            .put(
-                                    slot,
-                                    new SlotCoverage.Handoff(
-                                            former == null ? "" : former.slots().id(),
-                                            ownPosition().offset()));
+                    String formerPrimaryId = former == null ? "" : former.slots().id();
+                    long offset = ownPosition().offset();
+                    coverage.handoffs().put(slot, new SlotCoverage.Handoff(formerPrimaryId, offset));
                     mayHaveGrace |= holder != SlotCoverage.NO_HOLDER && coverage.delaysExpiry(holder);
                 }
             }
@@ -369,9 +363,9 @@ final class SlotTakeover {
      */
     void awaitOtherShards(SlotView ownView) throws RetryLaterException, InterruptedException {
         Map<Integer, SourceNodes.SlotsAtPosition> holderViews = new HashMap<>();
-        for (Map.Entry<Integer, String> other : coverage.shardNames().entrySet()) {
-            if (other.getKey() != shardNumber && !coverage.slots(other.getKey()).isEmpty()) {
-                holderViews.put(other.getKey(), coverage.views(other.getKey()).read(nodes));
+        for (int other : coverage.shardNames().keySet()) {
+            if (other != shardNumber && !coverage.slots(other).isEmpty()) {
+                holderViews.put(other, coverage.views(other).read(nodes));
             }
         }
         for (SourceNodes.SlotsAtPosition other : holderViews.values()) {

@@ -5,18 +5,13 @@ import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.failure.SourceLostDataException;
 import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.format.internal.key.KeyMapping;
-import dev.lockstep.sync.internal.copy.copier.ForeignWrites;
-import dev.lockstep.sync.internal.copy.copier.LossDetector;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.transfer.apply.ModuleTypeProbe;
 import dev.lockstep.sync.internal.transfer.apply.SnapshotInspector;
-import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.spool.Generation;
 import dev.lockstep.sync.internal.transfer.spool.SnapshotFile;
-import dev.lockstep.sync.internal.transfer.state.CopyOptions;
 import dev.lockstep.sync.internal.transfer.state.ShardRecord;
 import dev.lockstep.sync.internal.transfer.state.SourceLossGuard;
-import dev.lockstep.sync.internal.transfer.state.TargetLease;
-import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.internal.KeySlot;
 import java.io.IOException;
@@ -38,10 +33,7 @@ final class SnapshotChecks {
     private static final long REPORT_WAIT_AFTER_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final CopySession session;
-    private final TargetAccess targetAccess;
-    private final TargetLease lease;
-    private final CopyOptions options;
-    private final Clocks clocks;
+    private final CopyParts parts;
     /** The snapshot to check, buffered on disk with the stream that follows it. Abandoning it makes the copy request a new one. */
     private final Generation generation;
 
@@ -51,10 +43,7 @@ final class SnapshotChecks {
     SnapshotChecks(CopySession session, Generation generation, SnapshotCheckBarrier barrier) {
         this.barrier = barrier;
         this.session = session;
-        this.targetAccess = session.parts().targetAccess();
-        this.lease = session.parts().lease();
-        this.options = session.parts().options();
-        this.clocks = session.parts().clocks();
+        this.parts = session.parts();
         this.generation = generation;
     }
 
@@ -73,10 +62,6 @@ final class SnapshotChecks {
         if (stored != null) { // for a first copy, the checks at startup have covered this
             checkNoConflicts();
         }
-        passBarrier();
-    }
-
-    private void passBarrier() {
         barrier.onSnapshotChecked(session.shardNumber(), () -> session.source().isCurrent(generation));
     }
 
@@ -86,13 +71,13 @@ final class SnapshotChecks {
      * @param onWaiting during a long wait, repeatedly receives a message that names a pending shard
      */
     void awaitOtherShards(Consumer<Message> onWaiting) throws RetryLaterException, InterruptedException {
-        long startNanos = clocks.nowNanos();
+        long startNanos = parts.nowNanos();
         String reportedShard = "";
         for (List<String> pendingShards = barrier.pollPendingShards();
                 !pendingShards.isEmpty();
                 pendingShards = barrier.pollPendingShards()) {
             session.checkHealth(generation);
-            if (clocks.nowNanos() - startNanos > REPORT_WAIT_AFTER_NANOS) {
+            if (parts.nowNanos() - startNanos > REPORT_WAIT_AFTER_NANOS) {
                 // Only one is named, since each new text is logged for each shard that waits.
                 reportedShard = pendingShards.contains(reportedShard) ? reportedShard : pendingShards.getLast();
                 onWaiting.accept(Message.of("sync.copy.awaiting-checks", reportedShard));
@@ -106,7 +91,7 @@ final class SnapshotChecks {
         SourceLossGuard guard = session.lossGuard();
         boolean isFirstCopy = stored == null && !guard.wasLive() && !guard.hasRecordedLoss();
 
-        new ForeignWrites(session.primaries(), lease, options).check(guard);
+        parts.newForeignWrites(session.primaries()).check(guard);
         boolean isSameHistory = stored != null
                 && stored.replicationId().equals(generation.origin().replicationId());
         if (isFirstCopy || (isSameHistory && !guard.isLossAccepted())) {
@@ -118,7 +103,7 @@ final class SnapshotChecks {
             throw new RetryLaterException(Message.of("sync.psync.snapshot-id"));
         }
         try {
-            new LossDetector(targetAccess, options, clocks, session.primaries(), guard)
+            parts.newLossDetector(session.primaries(), guard)
                     .check(session.reader().connection(), session.slots().get());
         } catch (SourceLostDataException e) {
             // the source may have its data back at the next start
@@ -130,34 +115,26 @@ final class SnapshotChecks {
     /** Fails if the target cannot hold some value, before the copy has replaced any key of the target. */
     private void checkValuesFit(SnapshotInspector inspector) throws RetryLaterException, InterruptedException {
         BitSet slots = session.slots().get();
-        readSnapshot(() -> inspector.requireTargetSupportsAllValues(
-                targetAccess.format(),
-                new ModuleTypeProbe(session.primaries(), options.selection),
-                options.allowedLosses,
-                (database, key) -> slots.get(KeySlot.of(key))
-                        && options.selection.selectsSourceKey(DatabaseKey.of(database, key))));
-    }
-
-    private void checkNoConflicts() throws RetryLaterException, InterruptedException {
-        String conflicts = options.selection.mapping().isIdentity()
-                ? null
-                : session.reader().findMappingConflicts(options.selection);
-        if (conflicts != null) {
-            throw new OperatorNeededException("Sync stopped because " + conflicts + ". " + KeyMapping.CONFLICT_ADVICE);
-        }
-    }
-
-    private interface SnapshotRead {
-        void run() throws IOException, RetryLaterException, InterruptedException;
-    }
-
-    private void readSnapshot(SnapshotRead action) throws RetryLaterException, InterruptedException {
         try {
-            action.run();
+            inspector.requireTargetSupportsAllValues(
+                    parts.targetAccess().format(),
+                    new ModuleTypeProbe(session.primaries(), parts.selection()),
+                    parts.options().allowedLosses,
+                    (database, key) -> slots.get(KeySlot.of(key))
+                            && parts.selection().selectsSourceKey(DatabaseKey.of(database, key)));
         } catch (IOException e) {
             throw session.spoolReadFailure(generation, e);
         } catch (OperatorNeededException e) {
             throw session.discardSnapshot(generation, e);
+        }
+    }
+
+    private void checkNoConflicts() throws RetryLaterException, InterruptedException {
+        String conflicts = parts.selection().mapping().isIdentity()
+                ? null
+                : session.reader().findMappingConflicts(parts.selection());
+        if (conflicts != null) {
+            throw new OperatorNeededException("Sync stopped because " + conflicts + ". " + KeyMapping.CONFLICT_ADVICE);
         }
     }
 }

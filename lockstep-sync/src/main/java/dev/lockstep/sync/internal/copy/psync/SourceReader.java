@@ -281,14 +281,10 @@ final class SourceReader implements AutoCloseable {
     private static Value parseValue(DatabaseKey key, List<Reply> replies, ExpiryQuery expiryQuery, Position position) {
         long expireAtMillis = expiryQuery.toEpochMillis(
                 replies.get(1), expiryQuery == ExpiryQuery.RELATIVE ? ExpiryQuery.parseTimeMillis(replies.get(2)) : 0);
-        return new Value(
-                key,
-                expireAtMillis == ExpiryQuery.NO_SUCH_KEY
-                        ? null
-                        : replies.get(0).bytes(),
-                Math.max(-1, expireAtMillis),
-                position.replicationId(),
-                position.offset());
+        byte[] payload = expireAtMillis == ExpiryQuery.NO_SUCH_KEY
+                ? null
+                : replies.get(0).bytes();
+        return new Value(key, payload, Math.max(-1, expireAtMillis), position.replicationId(), position.offset());
     }
 
     private static Position positionIn(Reply info) throws RetryLaterException {

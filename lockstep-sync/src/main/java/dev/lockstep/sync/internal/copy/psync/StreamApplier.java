@@ -59,13 +59,6 @@ final class StreamApplier {
 
     private static final long IDLE_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
-    /** Inspects units before they are applied. */
-    @FunctionalInterface
-    interface Inspector {
-        /** These units, at least one, are about to be queued. */
-        void inspect(List<ReplicationUnit> units) throws RetryLaterException, InterruptedException;
-    }
-
     private final UnitBatchReader unitReader;
     /** Drops the keys that are not copied, adapts commands to the target's version, and groups them by target slot. */
     private final ApplyPlanner planner;
@@ -85,7 +78,8 @@ final class StreamApplier {
     private final SuspectKeys suspectKeys;
 
     private final LateWriteDetector lateWrites;
-    private final Inspector inspector;
+    /** Tracks the keys whose expiry times get grace. */
+    private final CatchUp catchUp;
     /** Stops a flush that ran on a source server which the application no longer uses after a failover. */
     private final FlushGuard flushGuard;
     /**
@@ -129,7 +123,7 @@ final class StreamApplier {
             TransactionSender sender,
             SuspectKeys suspectKeys,
             LateWriteDetector lateWrites,
-            Inspector inspector,
+            CatchUp catchUp,
             FlushGuard flushGuard,
             @Nullable SlotMigrationCoordinator migrations)
             throws RetryLaterException, InterruptedException {
@@ -140,19 +134,19 @@ final class StreamApplier {
                 session.primaries(), session.slots(), parts.selection(), parts.libraries()::onStreamChange);
         this.primaries = session.primaries();
         this.rewriter = new NonBlockingRewriter(
-                primaries, parts.selection(), parts.targetAccess(), parts.warnings(), () -> sender.drain(null));
+                primaries, parts.selection(), parts.targetAccess(), parts.warnings(), sender::drainAll);
         rewriter.removeLeftovers(session.slots().get()::get);
         this.memory = parts.targetAccess().memory();
         this.stream = stream;
         this.reservation = reservation;
         this.receiver = session.source();
-        stream.setGrowthLimit((bytes, waitNanos) ->
-                reservation.growTo(2L * bytes, waitNanos)); // the unit is copied out of the buffer
+        // Twice the bytes, since the unit is copied out of the buffer.
+        stream.setGrowthLimit((bytes, waitNanos) -> reservation.growTo(2L * bytes, waitNanos));
         this.sender = sender;
         this.queue = sender.queue();
         this.suspectKeys = suspectKeys;
         this.lateWrites = lateWrites;
-        this.inspector = inspector;
+        this.catchUp = catchUp;
         this.flushGuard = flushGuard;
         this.slotGate = migrations == null ? null : migrations.slotGate();
         this.migrationFilter = migrations == null ? null : migrations.newFilter();
@@ -172,9 +166,13 @@ final class StreamApplier {
         return enqueuedOffset;
     }
 
-    /** Holds back the units that end after this offset, until the next call. */
+    /** Holds back the units that end after this offset, until {@link #releaseHold}. */
     void holdAfter(long offset) {
         unitReader.holdAfter(offset);
+    }
+
+    void releaseHold() {
+        unitReader.holdAfter(Long.MAX_VALUE);
     }
 
     /** Whether all units that end at or before an offset have been queued. */
@@ -212,7 +210,6 @@ final class StreamApplier {
         return changedKeys;
     }
 
-    /** How much time commands across slots have taken. */
     long crossSlotNanos() {
         return crossSlotNanos;
     }
@@ -332,7 +329,7 @@ final class StreamApplier {
         if (!units.isEmpty()) {
             List<ReplicationUnit> mapped = translator.toTarget(units);
             unknownCommands.prefetchKeys(mapped);
-            inspector.inspect(mapped);
+            catchUp.inspect(mapped);
             sender.persistSuspectKeys();
             for (int i = 0; i < units.size(); i++) {
                 enqueue(mapped.get(i), units.get(i));
@@ -347,7 +344,7 @@ final class StreamApplier {
 
     /** Applies all that has been read. */
     void drain() throws RetryLaterException, InterruptedException {
-        sender.drain(null);
+        sender.drainAll();
     }
 
     /** @param sourceUnit the same unit under the source's key names, which determine its source slots */
@@ -474,13 +471,16 @@ final class StreamApplier {
         for (ApplyPlan.Step step : plan.steps()) {
             // Reserve MAX_PARTS_PER_STEP offsets for each step, just below the unit's end.
             steps.offset = unit.endOffset() - (long) StepOffsets.MAX_PARTS_PER_STEP * stepsLeft-- - 1;
-            if (step instanceof ApplyPlan.Step.SlotLocal local) {
-                reportReplayed(++steps.offset, local.bySlot());
-                steps.enqueue(local.bySlot());
-            } else if (step instanceof ApplyPlan.Step.CrossSlot crossSlotStep) {
-                long startNanos = nanoClock.getAsLong();
-                applyCrossSlot(crossSlotStep, steps);
-                crossSlotNanos += nanoClock.getAsLong() - startNanos;
+            switch (step) {
+                case ApplyPlan.Step.SlotLocal local -> {
+                    reportReplayed(++steps.offset, local.bySlot());
+                    steps.enqueue(local.bySlot());
+                }
+                case ApplyPlan.Step.CrossSlot crossSlotStep -> {
+                    long startNanos = nanoClock.getAsLong();
+                    applyCrossSlot(crossSlotStep, steps);
+                    crossSlotNanos += nanoClock.getAsLong() - startNanos;
+                }
             }
         }
         queue.add(unit.endOffset(), Map.of());
@@ -488,13 +488,13 @@ final class StreamApplier {
 
     private void applyCrossSlot(ApplyPlan.Step.CrossSlot crossSlotStep, StepOffsets steps)
             throws RetryLaterException, InterruptedException {
-        // Null if the command names no keys. All slots are then drained.
         CommandEffect.KeyedCommand keyed = crossSlotStep.effect().keyedCommand();
-        sender.drain(keyed == null ? null : keyed.slots());
-        if (keyed == null) {
+        if (keyed == null) { // the command names no keys
+            sender.drainAll();
             crossSlots.apply(crossSlotStep, steps);
             return;
         }
+        sender.drain(keyed.slots());
         TargetCommand command = new TargetCommand(crossSlotStep.database(), keyed.args(), ExpectedReply.ANY);
         suspectKeys.propagate(command.database(), command.args());
         if (queue.mayHaveApplied(steps.offset)) {

@@ -20,7 +20,6 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -64,7 +63,6 @@ final class StreamFollower {
     private final TargetAccess targetAccess;
     private final CopyOptions options;
     private final Clocks clocks;
-    private final Consumer<String> warnings;
     /** Stores the shard's progress record (phase and resume offset) in the target. */
     private final ShardRecordWriter recordWriter;
 
@@ -91,7 +89,6 @@ final class StreamFollower {
         this.targetAccess = session.parts().targetAccess();
         this.options = session.parts().options();
         this.clocks = session.parts().clocks();
-        this.warnings = session.parts().warnings();
         this.recordWriter = recordWriter;
         this.generation = generation;
         this.migrations = migrations;
@@ -126,21 +123,7 @@ final class StreamFollower {
         session.reader().measureRoundTripTime();
         // Marks a key as suspect if it expired in the target before a write reached it.
         LateWriteDetector lateWrites = new LateWriteDetector(session, suspectKeys);
-        ApplyPlanner planner = new ApplyPlanner(
-                new CommandAdapter(
-                        targetAccess.capabilities(),
-                        targetAccess.format(),
-                        new AllowedLosses(options.allowedLosses, warnings)),
-                options.selection,
-                clocks.wallMillis(),
-                offset -> timeline.partAt(offset, generation.arrivals()));
-        // The keys that permit this process to write must not be moved by a replicated SWAPDB.
-        planner.keepInDatabaseZero(targetAccess.fence()::keys);
-        if (session.reader().isRedisBefore7()) {
-            planner.setLegacyXclaim(ApplyPlanner.LegacyXclaim.SOURCE);
-        } else if (!targetAccess.format().supports(RdbFormat.REDIS_7)) {
-            planner.setLegacyXclaim(ApplyPlanner.LegacyXclaim.TARGET_ONLY);
-        }
+        ApplyPlanner planner = newPlanner();
         CatchUp catchUp = new CatchUp(recordWriter, planner, lateWrites, expiringKeys, session, generation, migrations);
         CommandStream stream = new CommandStream(
                 generation.stream(), record.offset(), record.database(), CommandStream.MAX_BULK_BYTES);
@@ -171,6 +154,24 @@ final class StreamFollower {
         applier.awaitSuspectKeysStored();
     }
 
+    private ApplyPlanner newPlanner() {
+        AllowedLosses losses =
+                new AllowedLosses(options.allowedLosses, session.parts().warnings());
+        ApplyPlanner planner = new ApplyPlanner(
+                new CommandAdapter(targetAccess.capabilities(), targetAccess.format(), losses),
+                options.selection,
+                clocks.wallMillis(),
+                offset -> timeline.partAt(offset, generation.arrivals()));
+        // The keys that permit this process to write must not be moved by a replicated SWAPDB.
+        planner.keepInDatabaseZero(targetAccess.fence()::keys);
+        if (session.reader().isRedisBefore7()) {
+            planner.setLegacyXclaim(ApplyPlanner.LegacyXclaim.SOURCE);
+        } else if (!targetAccess.format().supports(RdbFormat.REDIS_7)) {
+            planner.setLegacyXclaim(ApplyPlanner.LegacyXclaim.TARGET_ONLY);
+        }
+        return planner;
+    }
+
     private void follow(StreamApplier applier, CatchUp catchUp, SuspectKeys suspectKeys, LateWriteDetector lateWrites)
             throws RetryLaterException, InterruptedException, IOException {
         // The offset that the target's replicas have confirmed, and that therefore survives a failover of the target.
@@ -195,14 +196,7 @@ final class StreamFollower {
             }
             Latencies latencies = session.latencies();
             session.progress().setMaxLiveLag(LiveDecision.maxLiveLagMillis(latencies));
-            // After a restart, the stored phase LIVE only describes the earlier process, so it is not reported until
-            // the stream arrives.
-            ShardRecord.Phase phase = recordWriter.isLive() && !catchUp.isLive() && !suspectKeys.isEmpty()
-                    ? ShardRecord.Phase.BEHIND
-                    : recordWriter.phase();
-            if (phase != ShardRecord.Phase.LIVE || session.source().isStreaming()) {
-                session.progress().setPhase(phase);
-            }
+            reportPhase(catchUp, suspectKeys);
             lateWrites.onProgress(
                     timeline.lastSampleUpTo(applier.appliedOffset()), catchUp.stage() == LiveDecision.Stage.DELAYING);
             // The scan would miss the keys of a slot that is being imported.
@@ -216,8 +210,6 @@ final class StreamFollower {
             session.checkHealth(generation);
             if (migrations != null) {
                 migrations.publishProgress();
-                // reconcile() takes over the slots that have moved to this shard, and returns whether the slots are
-                // settled.
                 if (!isSuspended && migrations.takeover().isReconcileDue(RECONCILE_INTERVAL_NANOS)) {
                     slotsSettled = migrations.reconcile();
                 }
@@ -269,23 +261,8 @@ final class StreamFollower {
                 catchUp.goLive();
                 owner.onCaughtUp();
             }
-            // Store the offset that the replicas have confirmed as the resume point, and free the buffered stream
-            // before it.
             if (durable.poll(applier.appliedOffset(), clocks.nowNanos())) {
-                applier.awaitSuspectKeysStored();
-                long syncedOffset = Math.min(durable.offset(), suspectKeys.consistentOffset());
-                writeSyncedAt(syncedOffset);
-                timeline.release(syncedOffset);
-                recordWriter.write(recordWriter
-                        .record()
-                        .withPosition(
-                                generation.replicationIdAt(durable.offset()),
-                                durable.offset(),
-                                applier.databaseAt(durable.offset())));
-                if (migrations != null) {
-                    migrations.publishResumePoint();
-                }
-                generation.release(durable.offset());
+                storeResumePoint(applier, durable.offset());
             }
             if (migrations != null) {
                 migrations.publishSynced(
@@ -306,6 +283,31 @@ final class StreamFollower {
             writeSyncedAt(suspectKeys.consistentOffset()); // another shard may have finished since
             metadata.awaitWrites();
         }
+    }
+
+    /** After a restart, the stored phase LIVE only describes the earlier process, so it is not reported until the stream arrives. */
+    private void reportPhase(CatchUp catchUp, SuspectKeys suspectKeys) {
+        ShardRecord.Phase phase = recordWriter.isLive() && !catchUp.isLive() && !suspectKeys.isEmpty()
+                ? ShardRecord.Phase.BEHIND
+                : recordWriter.phase();
+        if (phase != ShardRecord.Phase.LIVE || session.source().isStreaming()) {
+            session.progress().setPhase(phase);
+        }
+    }
+
+    /** Stores an offset that the target's replicas have confirmed, and frees the buffered stream before it. */
+    private void storeResumePoint(StreamApplier applier, long offset)
+            throws RetryLaterException, InterruptedException, IOException {
+        applier.awaitSuspectKeysStored();
+        long syncedOffset = Math.min(offset, applier.consistentOffset());
+        writeSyncedAt(syncedOffset);
+        timeline.release(syncedOffset);
+        String replicationId = generation.replicationIdAt(offset);
+        recordWriter.write(recordWriter.record().withPosition(replicationId, offset, applier.databaseAt(offset)));
+        if (migrations != null) {
+            migrations.publishResumePoint();
+        }
+        generation.release(offset);
     }
 
     /** Stores up to when the target has all writes, for the next process, which counts its downtime as lag, and for a promotion. */

@@ -201,7 +201,7 @@ final class SuspectKeys {
     }
 
     /** Adds all keys of a command, whether it reads or writes them. */
-    void addKeysOf(int database, RespCommand args) {
+    private void addKeysOf(int database, RespCommand args) {
         keysOf(database, args).forEach(this::add);
     }
 

@@ -14,7 +14,6 @@ import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.target.ExpiryGrace;
 import dev.lockstep.sync.internal.transfer.target.KeyHashes;
 import dev.lockstep.sync.internal.transfer.target.MemoryBudget;
-import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetKeyScan;
 import dev.lockstep.topology.internal.ErrorCode;
 import java.nio.ByteBuffer;
@@ -46,7 +45,6 @@ final class TargetExpiries {
     private static final long SCAN_RETRY_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final CopySession session;
-    private final TargetAccess targetAccess;
     private final Clocks clocks;
     private final TargetClock clock;
     private final SipHash hash;
@@ -69,11 +67,10 @@ final class TargetExpiries {
     /** Starts with a target in which no key can expire, as after a full copy. */
     TargetExpiries(CopySession session, TargetClock clock) {
         this.session = session;
-        this.targetAccess = session.parts().targetAccess();
         this.clocks = session.parts().clocks();
         this.clock = clock;
         this.hash = KeyHashes.newHasher();
-        this.table = new ExpiryTable(() -> targetAccess.memory().bytesPerShard(MemoryBudget.Use.EXPIRY_TIMES));
+        this.table = new ExpiryTable(session.parts().heapShare(MemoryBudget.Use.EXPIRY_TIMES));
         this.nextPageNanos = clocks.nowNanos();
         this.nextRescanMillis = clock.nowMillis() + MIN_RESCAN_PAUSE_MILLIS;
     }
@@ -171,12 +168,8 @@ final class TargetExpiries {
         for (int keyIndex : keyIndexes) {
             KeyUse use = KeyUse.of(command, args, keyIndexes, keyIndex);
             if (use == KeyUse.REPLACE || use == KeyUse.RENEW) {
-                put(
-                        database,
-                        args.view(keyIndex),
-                        Math.max(
-                                NONE,
-                                CommandExpiry.expireAtMillis(command, args).orElse(NONE)));
+                long millis = CommandExpiry.expireAtMillis(command, args).orElse(NONE);
+                put(database, args.view(keyIndex), Math.max(NONE, millis));
             }
         }
     }

@@ -21,7 +21,6 @@ import java.util.Set;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Sends one source shard's queued commands to the target nodes, and processes the replies. Confined to one thread.
@@ -100,12 +99,25 @@ final class TransactionSender {
         }
     }
 
-    /** Continues until these slots have nothing queued; all slots if null. */
-    void drain(@Nullable Set<Integer> slots) throws RetryLaterException, InterruptedException {
-        while (slots == null ? !queue.isEmpty() : !queue.isEmpty(slots)) {
-            sendAll();
-            receiveAll(LONG_WAIT_NANOS);
-            checkConnections();
+    /** Continues until nothing is queued. */
+    void drainAll() throws RetryLaterException, InterruptedException {
+        while (!queue.isEmpty()) {
+            sendAndAwaitReplies();
+        }
+    }
+
+    /** Continues until these slots have nothing queued. */
+    void drain(Set<Integer> slots) throws RetryLaterException, InterruptedException {
+        while (!queue.isEmpty(slots)) {
+            sendAndAwaitReplies();
+        }
+    }
+
+    private void sendAndAwaitReplies() throws RetryLaterException, InterruptedException {
+        sendAll();
+        receiveAll(LONG_WAIT_NANOS);
+        for (TargetNode primary : nodes) {
+            primary.throwIfFailed();
         }
     }
 
@@ -129,12 +141,6 @@ final class TransactionSender {
     /** Stores the new suspect keys, and also waits until the target's replicas have them. */
     void persistSuspectKeys() throws RetryLaterException, InterruptedException {
         suspectKeyStore.persist(suspectKeys);
-    }
-
-    private void checkConnections() throws RetryLaterException {
-        for (TargetNode primary : nodes) {
-            primary.throwIfFailed();
-        }
     }
 
     private void sendAll() throws RetryLaterException, InterruptedException {

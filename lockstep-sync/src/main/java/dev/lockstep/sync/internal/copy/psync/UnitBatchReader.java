@@ -77,16 +77,16 @@ final class UnitBatchReader {
         long millisPerCrossSlot = target.isSharded() ? ROUND_TRIPS_PER_CROSS_SLOT * roundTripTime.millis() : 0;
         long millisLeft = MAX_CROSS_SLOT_MILLIS;
         isExhausted = true;
-        ReplicationUnit unit = next(waitNanos);
-        while (unit != null) {
+        for (ReplicationUnit unit = next(waitNanos); unit != null; unit = next(0)) {
             units.add(unit);
             bytesLeft -= unit.endOffset()
                     - unit.startOffset()
                     + (long) ApplyQueue.COMMAND_OVERHEAD_BYTES * unit.commandCount();
             millisLeft -= millisPerCrossSlot == 0 ? 0 : millisPerCrossSlot * countCrossSlotCommands(unit);
-            // True while the batch has room. So it stays true only if the loop ends for lack of a next unit.
-            isExhausted = units.size() < maxUnits && bytesLeft > 0 && millisLeft > 0;
-            unit = isExhausted ? next(0) : null;
+            if (units.size() >= maxUnits || bytesLeft <= 0 || millisLeft <= 0) {
+                isExhausted = false;
+                break;
+            }
         }
         return units;
     }
@@ -115,13 +115,10 @@ final class UnitBatchReader {
             if (command != null
                     && command.crossSlotRule() != CrossSlotRule.ONE_SLOT
                     && command.crossSlotRule() != CrossSlotRule.INDEPENDENT) {
-                count += Arrays.stream(command.keyPositions().indexesOrEmpty(args))
-                                        .map(args::slot)
-                                        .distinct()
-                                        .count()
-                                > 1
-                        ? 1
-                        : 0;
+                int[] keyIndexes = command.keyPositions().indexesOrEmpty(args);
+                if (Arrays.stream(keyIndexes).map(args::slot).distinct().count() > 1) {
+                    count++;
+                }
             }
         }
         return count;

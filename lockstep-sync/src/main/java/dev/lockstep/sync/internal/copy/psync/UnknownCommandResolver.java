@@ -60,9 +60,9 @@ final class UnknownCommandResolver {
             // Neither in the command table, nor one of the FT.* commands that change only search indexes.
             if (ReplicatedCommand.of(args) == null && SearchCommands.clientCommandName(args) == null) {
                 String defaultName = infoOf(args.name()).defaultName();
-                named = defaultName.equals(args.name())
-                        ? named
-                        : named.withCommand(i, args.withArg(0, ascii(defaultName)));
+                if (!defaultName.equals(args.name())) {
+                    named = named.withCommand(i, args.withArg(0, ascii(defaultName)));
+                }
             }
         }
         return named;
@@ -74,8 +74,11 @@ final class UnknownCommandResolver {
      */
     void prefetchKeys(List<ReplicationUnit> units) throws RetryLaterException, InterruptedException {
         prefetchedKeys.clear();
+        if (infoByName.isEmpty()) {
+            return;
+        }
         List<RespCommand> commands = new ArrayList<>();
-        for (ReplicationUnit unit : infoByName.isEmpty() ? List.<ReplicationUnit>of() : units) {
+        for (ReplicationUnit unit : units) {
             for (int i = 0; i < unit.commandCount(); i++) {
                 RespCommand args = unit.command(i);
                 CommandInfo info = ReplicatedCommand.of(args) == null ? infoByName.get(args.name()) : null;

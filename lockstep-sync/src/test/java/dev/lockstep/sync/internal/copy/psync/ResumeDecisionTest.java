@@ -16,6 +16,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 class ResumeDecisionTest {
 
+    private static final SpoolState EMPTY_SPOOL = new SpoolState(false, null, false);
     private static final SpoolState ANOTHER_SNAPSHOT = new SpoolState(false, "other", false);
 
     private static ShardRecord record(ShardRecord.Phase phase) {
@@ -35,7 +36,7 @@ class ResumeDecisionTest {
         assertThat(decide(phase, new SpoolState(true, "first", true)))
                 .as("what the spool has is there, whatever the source says")
                 .isEqualTo(CONTINUE_STREAM);
-        assertThat(decide(phase, SpoolState.EMPTY)).isEqualTo(REQUEST_STREAM);
+        assertThat(decide(phase, EMPTY_SPOOL)).isEqualTo(REQUEST_STREAM);
         assertThat(decide(phase, ANOTHER_SNAPSHOT))
                 .as("an old snapshot would take the target back")
                 .isEqualTo(REQUEST_STREAM);
@@ -51,7 +52,7 @@ class ResumeDecisionTest {
                 .as("the snapshot would undo what came behind it")
                 .isEqualTo(START_OVER);
         assertThat(decide(ShardRecord.Phase.COPY, ANOTHER_SNAPSHOT)).isEqualTo(START_OVER);
-        assertThat(decide(ShardRecord.Phase.COPY, SpoolState.EMPTY)).isEqualTo(REQUEST_SNAPSHOT);
+        assertThat(decide(ShardRecord.Phase.COPY, EMPTY_SPOOL)).isEqualTo(REQUEST_SNAPSHOT);
     }
 
     @Test
@@ -65,6 +66,6 @@ class ResumeDecisionTest {
     @Test
     void withoutARecordEverythingIsCopied() {
         assertThat(ResumeDecision.of(null, ANOTHER_SNAPSHOT, false)).isEqualTo(START_OVER);
-        assertThat(ResumeDecision.of(null, SpoolState.EMPTY, false)).isEqualTo(REQUEST_SNAPSHOT);
+        assertThat(ResumeDecision.of(null, EMPTY_SPOOL, false)).isEqualTo(REQUEST_SNAPSHOT);
     }
 }
