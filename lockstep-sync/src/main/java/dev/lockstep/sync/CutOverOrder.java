@@ -56,8 +56,8 @@ public final class CutOverOrder {
         return new CutOverOrder(
                 target,
                 MetadataKeys.UNNAMED,
-                new CutOverRequest.Options(Duration.ZERO, /* mayPause= */ true, false, Duration.ZERO, false),
-                false,
+                CutOverRequest.Options.DEFAULTS,
+                /* isHoldSet= */ false,
                 CutOverListener.NONE);
     }
 
@@ -101,13 +101,7 @@ public final class CutOverOrder {
      * left open, and otherwise zero.
      */
     public CutOverOrder hold(Duration time) {
-        CutOverRequest.Options next = new CutOverRequest.Options(
-                time,
-                options.mayPause(),
-                options.comparesPaused(),
-                options.minQuietPeriod(),
-                options.leavesSourceOpen());
-        return new CutOverOrder(target, metadataKeys, next, true, listener);
+        return new CutOverOrder(target, metadataKeys, options.withHold(time), /* isHoldSet= */ true, listener);
     }
 
     /**
@@ -117,12 +111,7 @@ public final class CutOverOrder {
      */
     public CutOverOrder leaveSourceOpen(boolean open) {
         Duration defaultHold = open ? OPEN_SOURCE_HOLD : Duration.ZERO;
-        return with(new CutOverRequest.Options(
-                isHoldSet ? options.hold() : defaultHold,
-                options.mayPause(),
-                options.comparesPaused(),
-                options.minQuietPeriod(),
-                open));
+        return with(options.withHold(isHoldSet ? options.hold() : defaultHold).withLeavesSourceOpen(open));
     }
 
     /**
@@ -130,18 +119,12 @@ public final class CutOverOrder {
      * CutOverListener#stopTheWriters} instead.
      */
     public CutOverOrder pause(boolean allowed) {
-        return with(new CutOverRequest.Options(
-                options.hold(),
-                allowed,
-                options.comparesPaused(),
-                options.minQuietPeriod(),
-                options.leavesSourceOpen()));
+        return with(options.withMayPause(allowed));
     }
 
     /** Compares every key while the writes are paused or stopped, not just those that changed last. Off if not set. */
     public CutOverOrder comparePaused(boolean all) {
-        return with(new CutOverRequest.Options(
-                options.hold(), options.mayPause(), all, options.minQuietPeriod(), options.leavesSourceOpen()));
+        return with(options.withComparesPaused(all));
     }
 
     /**
@@ -149,12 +132,7 @@ public final class CutOverOrder {
      * derived from the observed intervals between writes.
      */
     public CutOverOrder quiet(Duration minQuietPeriod) {
-        return with(new CutOverRequest.Options(
-                options.hold(),
-                options.mayPause(),
-                options.comparesPaused(),
-                minQuietPeriod,
-                options.leavesSourceOpen()));
+        return with(options.withMinQuietPeriod(minQuietPeriod));
     }
 
     private CutOverOrder with(CutOverRequest.Options newOptions) {
@@ -178,7 +156,7 @@ public final class CutOverOrder {
         try (NetworkThreads threads = NetworkThreads.start();
                 ServerAccess access = ServerAccess.open(target, threads, "lockstep-target");
                 CutOverRequestSender sender =
-                        new CutOverRequestSender(access, metadataKeys, listener, System::nanoTime)) {
+                        new CutOverRequestSender(access, metadataKeys, Member.ONLY, listener, System::nanoTime)) {
             return sender.send(UUID.randomUUID().toString(), options);
         } catch (OperatorNeededException e) {
             throw SyncException.from(e);

@@ -4,6 +4,7 @@ import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.copy.lifecycle.RunningCopy;
 import dev.lockstep.sync.internal.copy.preflight.CheckRetrier;
 import dev.lockstep.sync.internal.copy.preflight.DryRun;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.topology.Deployment;
@@ -28,6 +29,8 @@ import java.util.function.Consumer;
  * killed, at any moment, the same copy resumes when it is started again. Its spool folder spares it a full copy. Thread-safe.
  */
 public final class Sync implements AutoCloseable {
+    private static final Clocks CLOCKS = new Clocks(System::nanoTime, System::currentTimeMillis);
+
     private final long startNanos;
     private final RunningCopy copy;
 
@@ -56,8 +59,7 @@ public final class Sync implements AutoCloseable {
 
     private Sync(SyncSettings settings) throws InterruptedException {
         this.startNanos = System.nanoTime();
-        this.copy = RunningCopy.start(
-                settings.source(), settings.target(), settings.options(), System::nanoTime, System::currentTimeMillis);
+        this.copy = RunningCopy.start(settings.source(), settings.target(), settings.options(), CLOCKS);
     }
 
     static Sync start(SyncSettings settings) {
@@ -76,7 +78,7 @@ public final class Sync implements AutoCloseable {
         try (NetworkThreads threads = NetworkThreads.start();
                 ServerAccess source = CheckRetrier.open(settings.source(), threads, "source");
                 ServerAccess target = CheckRetrier.open(settings.target(), threads, "target")) {
-            return new DryRun(source, target, settings.options(), System::nanoTime, System::currentTimeMillis).run();
+            return new DryRun(source, target, settings.options(), CLOCKS).run();
         } catch (OperatorNeededException e) {
             throw SyncException.from(e);
         }

@@ -45,10 +45,10 @@ record ChangeCounts(long changes, long removals) {
                         ? Math.max(command.getValue(), facts.number("rdb_changes_since_last_save"))
                         : command.getValue();
                 changes += keys;
-                removals += WriteDetector.isConsumingCommand(name)
-                                || REMOVING.matcher(name).matches()
-                        ? keys
-                        : 0;
+                if (WriteDetector.isConsumingCommand(name)
+                        || REMOVING.matcher(name).matches()) {
+                    removals += keys;
+                }
             }
         }
         return new ChangeCounts(changes, removals);

@@ -55,9 +55,8 @@ public abstract class CopyThread {
 
     private void run() {
         try {
-            for (long backoffMillis = INITIAL_BACKOFF_MILLIS;
-                    !stopped;
-                    backoffMillis = Math.min(MAX_BACKOFF_MILLIS, 2 * backoffMillis)) {
+            long backoffMillis = INITIAL_BACKOFF_MILLIS;
+            while (!stopped) {
                 LOG.debug("{}: connecting", this);
                 long progressBefore = progressCounter();
                 try {
@@ -68,8 +67,11 @@ public abstract class CopyThread {
                         reportTransientFailure(Message.from(e));
                     }
                 }
-                backoffMillis = progressCounter() > progressBefore ? INITIAL_BACKOFF_MILLIS : backoffMillis;
+                if (progressCounter() > progressBefore) {
+                    backoffMillis = INITIAL_BACKOFF_MILLIS;
+                }
                 Thread.sleep(stopped ? 0 : backoffMillis);
+                backoffMillis = Math.min(MAX_BACKOFF_MILLIS, 2 * backoffMillis);
             }
             onExit(null);
         } catch (InterruptedException e) {
@@ -171,7 +173,6 @@ public abstract class CopyThread {
         }
     }
 
-    /** Names it in the log. */
     @Override
     public String toString() {
         return subject;

@@ -19,7 +19,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.stream.Collectors;
+import java.util.StringJoiner;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,14 +51,13 @@ public final class ForeignWrites {
         static Calls of(Map<String, Long> calls) {
             // Each start takes the lease with one SET and one INCR, and a refused one may be repeated for hours.
             long sets = calls.getOrDefault("set", 0L) - calls.getOrDefault("incr", 0L) + calls.getOrDefault("hset", 0L);
-            return new Calls(
-                    sets,
-                    calls.entrySet().stream()
-                            .filter(command -> WriteDetector.isKnownToWrite(command.getKey())
-                                    && !OWN_COMMANDS.contains(command.getKey())
-                                    && !MIGRATION.contains(command.getKey()))
-                            .mapToLong(Map.Entry::getValue)
-                            .sum());
+            long other = calls.entrySet().stream()
+                    .filter(command -> WriteDetector.isKnownToWrite(command.getKey())
+                            && !OWN_COMMANDS.contains(command.getKey())
+                            && !MIGRATION.contains(command.getKey()))
+                    .mapToLong(Map.Entry::getValue)
+                    .sum();
+            return new Calls(sets, other);
         }
 
         boolean exceed(Calls earlier) {
@@ -90,7 +89,7 @@ public final class ForeignWrites {
     private final CopyOptions options;
     private final CopyMetadata metadata;
 
-    public ForeignWrites(TargetNodes target, TargetLease lease, CopyOptions options) {
+    ForeignWrites(TargetNodes target, TargetLease lease, CopyOptions options) {
         this.target = target;
         this.lease = lease;
         this.options = options;
@@ -105,13 +104,9 @@ public final class ForeignWrites {
     /** Call it when the copy has stopped, if foreign writes {@link #areDetectable}. */
     public void onStop() throws RetryLaterException, InterruptedException {
         if (metadata.read(Field.SOURCE) != null) {
-            metadata.write(
-                    Field.STOP_CALLS,
-                    readCalls().entrySet().stream()
-                            .map(server ->
-                                    server.getKey() + " " + server.getValue().sets() + " "
-                                            + server.getValue().other())
-                            .collect(Collectors.joining(",")));
+            StringJoiner servers = new StringJoiner(",");
+            readCalls().forEach((runId, calls) -> servers.add(runId + " " + calls.sets() + " " + calls.other()));
+            metadata.write(Field.STOP_CALLS, servers.toString());
             metadata.write(Field.STOP_KEYS, Long.toString(target.keyCount()));
         }
     }

@@ -31,6 +31,9 @@ final class KeyComparison {
     /** Allows for the clocks of the two sides. */
     private static final long EXPIRY_MARGIN_MILLIS = 2_000;
 
+    /** The expiry time that Redis reports for a key without one. */
+    private static final long NO_EXPIRY = -1;
+
     private final ServerConnection source;
     private final ExpiryQuery sourceExpiry;
     private final TargetAccess targetAccess;
@@ -79,7 +82,7 @@ final class KeyComparison {
             List<DatabaseKey> present = new ArrayList<>();
             for (int i = 0; i < keys.size(); i++) {
                 // A redirect means that the key's slot is moving to another shard.
-                if (expiries.get(i).number(-1) != ExpiryQuery.NO_SUCH_KEY && absent.remove(keys.get(i))) {
+                if (expiries.get(i).number(NO_EXPIRY) != ExpiryQuery.NO_SUCH_KEY && absent.remove(keys.get(i))) {
                     present.add(keys.get(i));
                 }
             }
@@ -103,7 +106,9 @@ final class KeyComparison {
         for (ExpiryQuery.PendingExpiry expiry : expiries) {
             long millis = expiry.awaitMillis();
             long trueMillis = ExpiryGrace.hasGrace(millis) ? ExpiryGrace.withoutGrace(millis) : millis;
-            missing += millis == -1 || trueMillis > dueMillis ? 1 : 0;
+            if (millis == NO_EXPIRY || trueMillis > dueMillis) {
+                missing++;
+            }
         }
     }
 
@@ -136,7 +141,9 @@ final class KeyComparison {
         for (int i = 0; i < keys.size(); i++) {
             byte[] atSource = sourceValues.get(i).bytes();
             byte[] atTarget = targetValues.get(i).bytes();
-            changed += atSource != null && atTarget != null && PayloadContent.differs(atSource, atTarget) ? 1 : 0;
+            if (atSource != null && atTarget != null && PayloadContent.differs(atSource, atTarget)) {
+                changed++;
+            }
         }
     }
 

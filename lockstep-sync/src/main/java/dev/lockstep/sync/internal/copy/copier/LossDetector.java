@@ -46,7 +46,7 @@ public final class LossDetector {
     private final TargetStore store;
     private final SourceLossGuard guard;
 
-    public LossDetector(
+    LossDetector(
             TargetAccess targetAccess, CopyOptions options, Clocks clocks, TargetNodes target, SourceLossGuard guard) {
         this.targetAccess = targetAccess;
         this.options = options;
@@ -86,7 +86,7 @@ public final class LossDetector {
     /** Describes the keys of the target that the primary lacks, if those are most of its slots' keys; otherwise null. It only reads. */
     public @Nullable String findMostKeysMissing(ServerConnection primary, BitSet slots)
             throws RetryLaterException, InterruptedException {
-        return compare(primary, primary.facts().version(), slots, false);
+        return compare(primary, primary.facts().version(), slots, /* isStrict= */ false);
     }
 
     private @Nullable String findEvidence(ServerConnection primary, BitSet slots)
@@ -120,8 +120,8 @@ public final class LossDetector {
         }
         LOG.info("Source node {} has a new history; checking that it has the target's data", primary);
         try {
-            return compare(
-                    primary, ServerVersion.of(info), slots, wasLive && isRecognised && relation == Relation.UNKNOWN);
+            boolean isStrict = wasLive && isRecognised && relation == Relation.UNKNOWN;
+            return compare(primary, ServerVersion.of(info), slots, isStrict);
         } catch (ErrorReplyException e) {
             return "it has a new history, and its keys cannot be compared (" + e.error() + ")";
         }

@@ -16,8 +16,6 @@ import org.slf4j.LoggerFactory;
  * The mutable progress of one source shard's copy, from which {@code SyncProgress.Lane} reports (one per shard) are built. It also notifies
  * the user's listener of phase changes and failures. The copy's thread writes it, and any thread may read it.
  *
- * <p>A copy either follows the replication stream (PSYNC), or reads changed keys individually (key by key, or "keywise").
- *
  * <p>The lag of a PSYNC copy is the age of the oldest write that is not applied yet. It is the larger of two measures: since the
  * primary was seen to have that write, and since it arrived. The second also works while the primary cannot be polled.
  */
@@ -107,7 +105,9 @@ public final class ShardProgress {
             }
             if (followsStream(phase) && !followsStream(next)) {
                 PrimaryTimeline.Sample reached = timeline.lastSampleUpTo(appliedOffset);
-                syncedAtNanos = reached == null ? syncedAtNanos : (Long) reached.sentNanos();
+                if (reached != null) {
+                    syncedAtNanos = reached.sentNanos();
+                }
             }
             phase = next;
             if (next == SyncProgress.Phase.FULL_COPY) {
@@ -198,14 +198,18 @@ public final class ShardProgress {
         long lagNanos = processedOffset >= endOffset || arrivalSamples.isEmpty()
                 ? 0
                 : nowNanos - arrivalSamples.peek().timeNanos();
-        reportedProblem = consistentOffset > appliedOffset ? Message.EMPTY : reportedProblem;
-        units += sessionUnits < lastSessionUnits
-                ? sessionUnits
-                : sessionUnits - lastSessionUnits; // a new session counts from 0
+        if (consistentOffset > appliedOffset) {
+            reportedProblem = Message.EMPTY;
+        }
+        boolean isNewSession = sessionUnits < lastSessionUnits;
+        units += isNewSession ? sessionUnits : sessionUnits - lastSessionUnits;
         lastSessionUnits = sessionUnits;
-
         this.processedOffset = processedOffset;
-        advance(consistentOffset, endOffset, lagNanos, nowNanos);
+        appliedOffset = consistentOffset;
+        writtenOffset = endOffset;
+        lagMillis = lagNanos / NANOS_PER_MILLI;
+        behindSinceNanos = consistentOffset >= endOffset && lagNanos == 0 ? null : (Long) (nowNanos - lagNanos);
+        problem = Message.EMPTY;
         return Math.max(lagMillis, primaryLagMillis(processedOffset));
     }
 
@@ -250,17 +254,9 @@ public final class ShardProgress {
                 units,
                 waitedMillis,
                 problem.toString(),
-                false,
+                /* isOnlyDelayed= */ false,
                 problem,
-                false);
-    }
-
-    private void advance(long consistentOffset, long endOffset, long lagNanos, long nowNanos) {
-        appliedOffset = consistentOffset;
-        writtenOffset = endOffset;
-        lagMillis = lagNanos / NANOS_PER_MILLI;
-        behindSinceNanos = consistentOffset >= endOffset && lagNanos == 0 ? null : (Long) (nowNanos - lagNanos);
-        problem = Message.EMPTY;
+                /* awaitsSnapshot= */ false);
     }
 
     /** Reports a failure after which the copy tries again. */

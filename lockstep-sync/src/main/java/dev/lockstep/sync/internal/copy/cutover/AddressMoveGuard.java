@@ -15,6 +15,11 @@ public final class AddressMoveGuard {
 
     private AddressMoveGuard() {}
 
+    static void requireNeitherSideMoved(ControlledCopy copy) throws InterruptedException {
+        requireNotMoved(copy.source(), "source");
+        requireNotMoved(copy.parts().targetAccess().servers(), "target");
+    }
+
     /** Checks that a client which connects now reaches the server that the copy uses. Takes a few round trips. */
     public static void requireNotMoved(ServerAccess deployment, String label) throws InterruptedException {
         Node currentPrimary = deployment.shards().getFirst().primary();

@@ -6,7 +6,6 @@ import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.copy.copier.SourceCopier;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
-import dev.lockstep.sync.internal.transfer.state.LeaseKeeper;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
@@ -21,7 +20,7 @@ public interface ControlledCopy {
 
     CopyParts parts();
 
-    LeaseKeeper leaseKeeper();
+    TargetHandOver newHandOver();
 
     SourceCopier copier();
 

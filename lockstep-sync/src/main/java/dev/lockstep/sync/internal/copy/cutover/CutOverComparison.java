@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.copy.cutover;
 
 import dev.lockstep.sync.Proof;
+import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.copy.copier.SourceCopier;
 import dev.lockstep.sync.internal.copy.cutover.CutOverDecision.Baseline;
@@ -17,6 +18,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -65,21 +67,21 @@ final class CutOverComparison implements AutoCloseable {
     boolean compareEarly() throws InterruptedException {
         Baseline before = currentBaseline();
         // begin() starts to track the changed keys. It returns null if the target cannot report its changes.
-        IncrementalProof.Comparison started = canCompareEarly() && proof instanceof IncrementalProof incremental
+        earlyComparison = canCompareEarly() && proof instanceof IncrementalProof incremental
                 ? incremental.begin(
                         parts.changedKeys(),
                         parts.repairRequests(),
                         parts.targetAccess().servers(),
                         progress)
                 : null;
-        earlyComparison = started;
-        baseline = started == null ? null : before;
-        if (started == null) {
+        if (earlyComparison == null) {
+            baseline = null;
             return false;
         }
+        baseline = before;
         attempts++;
         progress.accept("Comparing source and target while writes continue ...");
-        started.compareAll();
+        earlyComparison.compareAll();
         copy.awaitInSync(progress);
         return true;
     }
@@ -191,9 +193,7 @@ final class CutOverComparison implements AutoCloseable {
     @Nullable
     String describeBacklog(List<PrimaryPosition> positions) {
         if (copier instanceof KeywiseCopier) {
-            return keywiseCatchUp.isDone() && !keywiseCatchUp.isCompletedExceptionally()
-                    ? null
-                    : "Keys were still waiting to be copied";
+            return keywiseCatchUp.state() == Future.State.SUCCESS ? null : "Keys were still waiting to be copied";
         }
         return CutOverDecision.describeBacklog(filterOwnShards(positions), copier.progress());
     }
@@ -214,7 +214,7 @@ final class CutOverComparison implements AutoCloseable {
             return positions;
         }
         Set<String> shards =
-                copier.progress().stream().map(shard -> shard.shard()).collect(Collectors.toSet());
+                copier.progress().stream().map(SyncProgress.Lane::shard).collect(Collectors.toSet());
         return positions.stream()
                 .filter(position -> shards.contains(position.shard()))
                 .toList();

@@ -5,13 +5,14 @@ import dev.lockstep.sync.CutOver;
 import dev.lockstep.sync.CutOverListener;
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.copy.copier.SourceCopier;
 import dev.lockstep.sync.internal.copy.cutover.CutOverDecision.Baseline;
 import dev.lockstep.sync.internal.copy.cutover.CutOverDecision.Step;
 import dev.lockstep.sync.internal.copy.cutover.SourcePause.PrimaryPosition;
 import dev.lockstep.sync.internal.copy.preflight.CutOverChecks;
 import dev.lockstep.sync.internal.transfer.server.Clocks;
-import dev.lockstep.sync.internal.transfer.server.ServerAccess;
+import dev.lockstep.sync.verify.VerifyResult;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -57,7 +58,6 @@ public final class CutOverCoordinator implements CutOverTask {
 
     private final WriteStopMode stopMode;
     private final CutOverRequest.Options options;
-    /** The check that source and target are equal. */
     private final Proof proof;
 
     private final CutOverListener listener;
@@ -97,7 +97,6 @@ public final class CutOverCoordinator implements CutOverTask {
     public CutOverCoordinator(
             ControlledCopy copy,
             TargetHandOver handOver,
-            CutOverFollowers followers,
             CutOverRequest.Options options,
             WriteStopMode stopMode,
             Proof proof,
@@ -107,13 +106,14 @@ public final class CutOverCoordinator implements CutOverTask {
         this.copier = copy.copier();
         this.clocks = copy.parts().clocks();
         this.handOver = handOver;
-        this.followers = followers;
         this.options = options;
         this.stopMode = stopMode;
         this.proof = proof;
         this.listener = listener;
         this.requester = requester;
         this.progress = listener::step;
+        this.followers = new CutOverFollowers(
+                copy.parts().targetAccess(), copy.parts().options().member, clocks, progress);
         this.comparison = new CutOverComparison(copy, stopMode, proof, progress);
         this.pause = new SourcePause(copy.source(), stopMode == WriteStopMode.PAUSE, clocks::nowNanos, progress);
         this.writeMonitor = new SourceWriteMonitor(copy.source(), clocks::nowNanos, options.minQuietPeriod());
@@ -133,16 +133,17 @@ public final class CutOverCoordinator implements CutOverTask {
                 followers.throwIfFailed();
                 progress.accept(line);
             });
-            new CutOverChecks(copy.source(), targetServers(), copy.parts().options())
+            CopyParts parts = copy.parts();
+            new CutOverChecks(copy.source(), parts.targetAccess().servers(), parts.options())
                     .requirePossible(pause.usesClientPause(), options.leavesSourceOpen());
-            requireSameAddresses();
+            AddressMoveGuard.requireNeitherSideMoved(copy);
             followers.throwIfFailed();
             if (stopMode == WriteStopMode.ASK) {
                 startWriteMonitor();
                 stopWaiter = new WriterStopWaiter(
-                        writeMonitor, clocks, copy.parts().changedKeys(), progress, listener::stopTheWriters);
+                        writeMonitor, clocks, parts.changedKeys(), progress, listener::stopTheWriters);
             }
-            return runSteps(options.hold());
+            return runSteps();
         } finally {
             comparison.cancelCatchUp();
         }
@@ -152,7 +153,7 @@ public final class CutOverCoordinator implements CutOverTask {
      * Runs the steps, normally in this order: COMPARE_EARLY, PAUSE (or AWAIT_STOP in mode ASK), APPLY_THE_REST (the last writes), COMPARE,
      * APPLY_THE_PINGS (the replication pings sent during the comparison), END_COPY and HAND_OVER.
      */
-    private CutOver runSteps(Duration hold) throws InterruptedException {
+    private CutOver runSteps() throws InterruptedException {
         Step step = Step.COMPARE_EARLY;
         while (true) {
             LOG.debug("The cut-over enters step {}", step);
@@ -164,7 +165,7 @@ public final class CutOverCoordinator implements CutOverTask {
                 case COMPARE -> step = compare();
                 case END_COPY -> step = endCopy();
                 case HAND_OVER -> {
-                    CutOver result = handOverTarget(hold);
+                    CutOver result = handOverTarget();
                     followers.announceDone(result);
                     return result;
                 }
@@ -173,7 +174,7 @@ public final class CutOverCoordinator implements CutOverTask {
                             /* done= */ false,
                             positions.isEmpty() ? Duration.ZERO : timeWithoutWrites(),
                             Duration.ZERO,
-                            false,
+                            /* sourceClosed= */ false,
                             List.of());
                 }
             }
@@ -346,7 +347,7 @@ public final class CutOverCoordinator implements CutOverTask {
             return Step.AWAIT_STOP;
         }
         failoverGuard.requireNoFailover();
-        requireSameAddresses();
+        AddressMoveGuard.requireNeitherSideMoved(copy);
         followers.instruct(MemberInstruction.Kind.STOP, positions);
         copy.stopCopier();
         copier.throwIfFailed();
@@ -362,38 +363,31 @@ public final class CutOverCoordinator implements CutOverTask {
                 stopMode, comparison.describeBacklog(positions), findWrittenPrimary(), comparison.hadCopyFailure());
     }
 
-    /** Throws if a managed service has pointed its address to a new primary, while the copy is still connected to the former primary. */
-    private void requireSameAddresses() throws InterruptedException {
-        AddressMoveGuard.requireNotMoved(copy.source(), "source");
-        AddressMoveGuard.requireNotMoved(targetServers(), "target");
-    }
-
     /**
      * Deletes the copy's state from the target, and closes the source. In this order, a closed source always has a complete target, even if
-     * this process dies. A paused source stays paused for {@code hold}.
+     * this process dies. A paused source stays paused for the user's {@code hold}.
      */
-    private CutOver handOverTarget(Duration hold) throws InterruptedException {
+    private CutOver handOverTarget() throws InterruptedException {
         followers.requireActive(); // a member that has given up would resume copying
         handOver.removeRecords(comparison.shardNumbers(positions), proof, pause::throwIfBroken);
         if (stopMode != WriteStopMode.ASK && comparison.baseline() == null) {
-            handOver.removeRemainingMetadata(); // after an early comparison the pause must be short, so close() does
-            // this
+            // After an early comparison the pause must be short, so close() does this.
+            handOver.removeRemainingMetadata();
         }
         closure.begin();
         failoverGuard.requireNoFailover();
         if (stopMode == WriteStopMode.ASK) {
             return finishUnpaused();
         }
-        CutOverDecision.afterUnpausedHandOver(findWrittenPrimary());
-        Duration held = pause.hold(hold);
+        CutOverDecision.requireNoWriteAtHandOver(findWrittenPrimary());
+        Duration held = pause.hold(options.hold());
         return closure.commit(timeWithoutWrites(), held);
     }
 
     private CutOver finishUnpaused() throws InterruptedException {
         String connectedWritersWarning = writeMonitor.collectWriters().connectedWritersWarning();
         SourceWriteMonitor.Activity activity = writeMonitor.sampleNow();
-        // Throws if a client wrote to the source during the hand-over.
-        CutOverDecision.afterUnpausedHandOver(findWrittenPrimary(activity));
+        CutOverDecision.requireNoWriteAtHandOver(findWrittenPrimary(activity));
         comparison.publishResult();
         progress.accept(activity.describe() + connectedWritersWarning);
         return closure.commit(timeWithoutWrites(), Duration.ZERO);
@@ -435,7 +429,8 @@ public final class CutOverCoordinator implements CutOverTask {
         }
     }
 
-    private ServerAccess targetServers() {
-        return copy.parts().targetAccess().servers();
+    /** The comparison results of the other members. */
+    List<VerifyResult> followerResults() {
+        return followers.results();
     }
 }

@@ -194,7 +194,7 @@ final class CutOverDecision {
     }
 
     /** @param writtenPrimary a primary that has run a write since the copy ended; null if none has */
-    static void afterUnpausedHandOver(@Nullable String writtenPrimary) {
+    static void requireNoWriteAtHandOver(@Nullable String writtenPrimary) {
         if (writtenPrimary != null) {
             throw new SyncException("A client wrote to source node " + writtenPrimary
                     + " during the last step of the cut-over. The target is missing that write and is no longer being"
@@ -210,7 +210,7 @@ final class CutOverDecision {
         }
     }
 
-    private static void requireNoFailure(boolean hadFailure) {
+    static void requireNoFailure(boolean hadFailure) {
         if (hadFailure) {
             throw new SyncException("The comparison was interrupted by a transient failure, such as a lost connection"
                     + " to the target. The source accepts writes again; make sure that the target"

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Instructions are numbered. Number 0 tells a follower to compare its slots of source and target while writes continue; it is
  * <em>ready</em> once it has acknowledged that. Later instructions come after writes have stopped.
  */
-public final class CutOverFollowers implements AutoCloseable {
+final class CutOverFollowers implements AutoCloseable {
     /* The leader sends each follower a CutOverRequest, like the one that it got from the operator. Requests and statuses expire unless
      * renewed, so each side notices if the other dies. */
 
@@ -40,7 +40,7 @@ public final class CutOverFollowers implements AutoCloseable {
     private boolean pausesSource;
 
     /** @param progress receives the lines of all members, on several threads */
-    public CutOverFollowers(TargetAccess targetAccess, Member self, Clocks clocks, Consumer<String> progress) {
+    CutOverFollowers(TargetAccess targetAccess, Member self, Clocks clocks, Consumer<String> progress) {
         this.targetAccess = targetAccess;
         this.self = self;
         this.clocks = clocks;
@@ -205,8 +205,7 @@ public final class CutOverFollowers implements AutoCloseable {
 
         private void sendRequest(CutOverRequest.Options options) {
             try (sender) {
-                // newCopyId() only supplies an ID for the request. send() blocks until the member's cut-over has
-                // ended.
+                // Blocks until the member's cut-over has ended.
                 sender.send(Long.toHexString(RandomIds.next()), options);
             } catch (InterruptedException e) {
                 failure = "Interrupted while waiting for that process to respond";

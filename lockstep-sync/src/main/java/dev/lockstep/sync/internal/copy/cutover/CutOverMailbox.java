@@ -79,45 +79,30 @@ final class CutOverMailbox implements AutoCloseable {
             return false;
         }
         String ttlMillis = Long.toString(REQUEST_TTL.toMillis());
-        // If the key has appeared or expired since it was read, the conditional SET fails, and this method starts
-        // over.
-        return connection()
-                                .call(
-                                        "SET",
-                                        requestKey,
-                                        serialize(request.toProperties()),
-                                        "PX",
-                                        ttlMillis,
-                                        existing == null ? "NX" : "XX")
-                        instanceof Reply.Status
-                || putRequest(request);
+        String text = serialize(request.toProperties());
+        Reply reply = connection().call("SET", requestKey, text, "PX", ttlMillis, existing == null ? "NX" : "XX");
+        // The conditional SET fails if the key has appeared or expired since it was read.
+        return reply instanceof Reply.Status || putRequest(request);
     }
 
     void writeStatus(CutOverStatus status) throws RetryLaterException, InterruptedException {
-        connection()
-                .call(
-                        "SET",
-                        statusKey,
-                        serialize(status.toProperties()),
-                        "PX",
-                        Long.toString(ttlOf(status).toMillis()));
+        String ttlMillis = Long.toString(ttlOf(status).toMillis());
+        connection().call("SET", statusKey, serialize(status.toProperties()), "PX", ttlMillis);
     }
 
     /** Returns null if there is no status for this request. The age is derived from the key's remaining TTL. */
     @Nullable
     ReceivedStatus readStatus(String requestId) throws RetryLaterException, InterruptedException {
+        List<RespCommand> reads = List.of(RespCommand.of("GET", statusKey), RespCommand.of("PTTL", statusKey));
         // The last argument means that no error reply is tolerated.
-        List<Reply> replies = connection()
-                .callInDatabase(
-                        0,
-                        List.of(RespCommand.of("GET", statusKey), RespCommand.of("PTTL", statusKey)),
-                        error -> false);
+        List<Reply> replies = connection().callInDatabase(0, reads, error -> false);
         String text = replies.get(0).string();
         CutOverStatus status = text == null ? null : parse(statusKey, text, CutOverStatus::fromProperties);
-        return status == null || !status.requestId().equals(requestId)
-                ? null
-                : new ReceivedStatus(
-                        status, ttlOf(status).minusMillis(replies.get(1).number(0)));
+        if (status == null || !status.requestId().equals(requestId)) {
+            return null;
+        }
+        Duration age = ttlOf(status).minusMillis(replies.get(1).number(0));
+        return new ReceivedStatus(status, age);
     }
 
     private static Duration ttlOf(CutOverStatus status) {

@@ -28,7 +28,31 @@ public record CutOverRequest(
             boolean mayPause,
             boolean comparesPaused,
             Duration minQuietPeriod,
-            boolean leavesSourceOpen) {}
+            boolean leavesSourceOpen) {
+
+        public static final Options DEFAULTS =
+                new Options(Duration.ZERO, /* mayPause= */ true, false, Duration.ZERO, false);
+
+        public Options withHold(Duration time) {
+            return new Options(time, mayPause, comparesPaused, minQuietPeriod, leavesSourceOpen);
+        }
+
+        public Options withMayPause(boolean allowed) {
+            return new Options(hold, allowed, comparesPaused, minQuietPeriod, leavesSourceOpen);
+        }
+
+        public Options withComparesPaused(boolean all) {
+            return new Options(hold, mayPause, all, minQuietPeriod, leavesSourceOpen);
+        }
+
+        public Options withMinQuietPeriod(Duration time) {
+            return new Options(hold, mayPause, comparesPaused, time, leavesSourceOpen);
+        }
+
+        public Options withLeavesSourceOpen(boolean open) {
+            return new Options(hold, mayPause, comparesPaused, minQuietPeriod, open);
+        }
+    }
 
     CutOverRequest withRecipient(String owner) {
         return new CutOverRequest(id, owner, options, isCancelled, instruction);

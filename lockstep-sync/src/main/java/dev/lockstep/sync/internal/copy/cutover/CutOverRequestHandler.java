@@ -34,15 +34,14 @@ import org.jspecify.annotations.Nullable;
  * @param proofFactory creates the {@link Proof} (the check that source and target are equal), which passes its detailed result to the given
  *     consumer
  */
-public record CutOverRequestHandler(ControlledCopy copy, Function<Consumer<VerifyResult>, Proof> proofFactory)
-        implements CutOverRequestReceiver.Handler {
+record CutOverRequestHandler(ControlledCopy copy, Function<Consumer<VerifyResult>, Proof> proofFactory) {
 
-    @Override
-    public OrderedCutOver cutOver(
+    /** @throws SyncException if the cut-over has failed */
+    OrderedCutOver cutOver(
             CutOverRequest.Options options,
             CutOverListener listener,
             CutOverCoordinator.Requester requester,
-            CutOverRequestReceiver.Leader leader)
+            MemberCutOver.Leader leader)
             throws InterruptedException {
         CopyParts parts = copy.parts();
         AtomicReference<@Nullable VerifyResult> localResult = new AtomicReference<>();
@@ -55,39 +54,29 @@ public record CutOverRequestHandler(ControlledCopy copy, Function<Consumer<Verif
         Proof proof = options.comparesPaused()
                 ? () -> incrementalProof.verifyAll(listener::step, parts::nowNanos)
                 : (Proof) incrementalProof;
-        CutOverFollowers followers =
-                new CutOverFollowers(parts.targetAccess(), parts.options().member, parts.clocks(), listener::step);
-        // The hand-over is the last step: it deletes the copy's state from the target, and records that a cut-over
-        // from this source took place.
-        TargetHandOver handOver = new TargetHandOver(
-                copy.leaseKeeper(), parts.targetAccess(), parts.lease(), parts.options(), parts.clocks(), sourceUri());
+        TargetHandOver handOver = copy.newHandOver();
         try {
             CutOver outcome;
+            List<VerifyResult> results = new ArrayList<>();
             if (parts.options().member.index() == 0) {
                 CutOverRequest.Options resolved = checkAndResolve(options, incrementalProof, listener);
-                outcome = copy.runCutOver(
-                        new CutOverCoordinator(
-                                copy, handOver, followers, resolved, stopModeOf(resolved), proof, listener, requester),
-                        handOver);
+                CutOverCoordinator coordinator = new CutOverCoordinator(
+                        copy, handOver, resolved, stopModeOf(resolved), proof, listener, requester);
+                outcome = copy.runCutOver(coordinator, handOver);
+                results.addAll(coordinator.followerResults());
             } else {
-                outcome = copy.runCutOver(
-                        new MemberCutOver(
-                                copy, handOver, stopModeOf(options), proof, listener::step, leader, localResult::get),
-                        handOver);
+                MemberCutOver follower = new MemberCutOver(
+                        copy, handOver, stopModeOf(options), proof, listener::step, leader, localResult::get);
+                outcome = copy.runCutOver(follower, handOver);
             }
-            List<VerifyResult> results = new ArrayList<>(followers.results());
-            Optional.ofNullable(localResult.get()).ifPresent(result -> results.add(0, result));
-            return new OrderedCutOver(sourceUri(), outcome, merge(results));
+            Optional.ofNullable(localResult.get()).ifPresent(results::addFirst);
+            return new OrderedCutOver(copy.source().deployment().toString(), outcome, merge(results));
         } catch (TopologyException e) {
             throw new SyncException(
                     "Cannot compare source and target: " + e.getMessage()
                             + ". The cut-over was aborted. The source accepts writes again",
                     e);
         }
-    }
-
-    private String sourceUri() {
-        return copy.source().deployment().toString();
     }
 
     /** Without a pause, the operator is asked to stop the writers. */
@@ -115,12 +104,11 @@ public record CutOverRequestHandler(ControlledCopy copy, Function<Consumer<Verif
                     + ", so you must stop the writing clients yourself. Wait until this command asks you to stop"
                     + " them.");
         }
-        return new CutOverRequest.Options(
-                options.hold(), pauses, options.comparesPaused(), options.minQuietPeriod(), options.leavesSourceOpen());
+        return options.withMayPause(pauses);
     }
 
     /** Merges the comparison results of several members. */
-    static VerifyResult merge(List<VerifyResult> results) {
+    private static VerifyResult merge(List<VerifyResult> results) {
         if (results.isEmpty()) {
             throw new IllegalStateException("Internal error: the cut-over ended without a comparison result");
         }
@@ -146,8 +134,8 @@ public record CutOverRequestHandler(ControlledCopy copy, Function<Consumer<Verif
         return results.stream().flatMap(result -> items.apply(result).stream()).toList();
     }
 
-    @Override
-    public boolean answerPromotion(ServerConnection metadataNode) throws RetryLaterException, InterruptedException {
+    /** Follows the request of a promotion, and returns whether there is one. */
+    boolean answerPromotion(ServerConnection metadataNode) throws RetryLaterException, InterruptedException {
         CopyParts parts = copy.parts();
         DrainRequest request = DrainRequest.read(metadataNode, parts.metadataKeys());
         copy.copier().setSuspended(request == DrainRequest.DRAIN);
@@ -164,10 +152,5 @@ public record CutOverRequestHandler(ControlledCopy copy, Function<Consumer<Verif
                         CutOverProgress.describe(copy.progress()))
                 .write(metadataNode, new MemberKeys(parts.metadataKeys(), parts.options().member).drainStatusKey());
         return true;
-    }
-
-    @Override
-    public void throwIfFailed() {
-        copy.throwIfFailed();
     }
 }

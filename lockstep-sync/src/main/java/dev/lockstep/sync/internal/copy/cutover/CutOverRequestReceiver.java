@@ -3,17 +3,19 @@ package dev.lockstep.sync.internal.copy.cutover;
 import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.sync.CutOverListener;
+import dev.lockstep.sync.Member;
 import dev.lockstep.sync.OrderedCutOver;
+import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.transfer.server.Clocks;
-import dev.lockstep.sync.internal.transfer.server.ServerConnection;
-import dev.lockstep.sync.internal.transfer.state.CopyOptions;
-import dev.lockstep.sync.internal.transfer.state.TargetLease;
-import dev.lockstep.sync.internal.transfer.target.TargetAccess;
+import dev.lockstep.sync.verify.VerifyResult;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -41,36 +43,9 @@ public final class CutOverRequestReceiver implements AutoCloseable {
 
     private static final Duration FINAL_STATUS_TIMEOUT = Duration.ofSeconds(10);
 
-    /** Executes requests on the running copy. */
-    interface Handler {
-
-        /** @throws SyncException if the cut-over has failed */
-        OrderedCutOver cutOver(
-                CutOverRequest.Options options,
-                CutOverListener listener,
-                CutOverCoordinator.Requester requester,
-                Leader leader)
-                throws InterruptedException;
-
-        /** Follows the request of a promotion, and returns whether there is one. */
-        boolean answerPromotion(ServerConnection metadataNode) throws RetryLaterException, InterruptedException;
-
-        /** @throws SyncException if the copy has ended without a cut-over */
-        void throwIfFailed();
-    }
-
-    /** Member 0, as another member sees it during a cut-over. Thread-safe. */
-    interface Leader {
-
-        MemberInstruction latestInstruction();
-
-        /** @param ack the acknowledgement of an instruction; null to withdraw it, because this member must compare its keys again */
-        void acknowledge(MemberInstruction.@Nullable Ack ack);
-    }
-
-    private final Handler handler;
-    private final TargetLease lease;
-    private final CopyOptions options;
+    private final ControlledCopy copy;
+    private final CutOverRequestHandler handler;
+    private final Member member;
     private final Clocks clocks;
     private final CutOverListener listener;
     /** Accesses the two expiring keys in the target that hold the request and its status. */
@@ -91,19 +66,16 @@ public final class CutOverRequestReceiver implements AutoCloseable {
     private volatile boolean isClosing;
     private String lastProblem = "";
 
+    /** @param proofFactory creates the comparison of source and target, which passes its result to the given consumer */
     public CutOverRequestReceiver(
-            Handler handler,
-            TargetAccess targetAccess,
-            TargetLease lease,
-            CopyOptions options,
-            Clocks clocks,
-            CutOverListener listener) {
-        this.handler = handler;
-        this.lease = lease;
-        this.options = options;
-        this.clocks = clocks;
+            ControlledCopy copy, Function<Consumer<VerifyResult>, Proof> proofFactory, CutOverListener listener) {
+        CopyParts parts = copy.parts();
+        this.copy = copy;
+        this.handler = new CutOverRequestHandler(copy, proofFactory);
+        this.member = parts.options().member;
+        this.clocks = parts.clocks();
         this.listener = listener;
-        this.mailbox = new CutOverMailbox(targetAccess.servers(), options.selection.metadataKeys(), options.member);
+        this.mailbox = new CutOverMailbox(parts.targetAccess().servers(), parts.metadataKeys(), member);
     }
 
     public void start() {
@@ -148,7 +120,7 @@ public final class CutOverRequestReceiver implements AutoCloseable {
             if (request == null
                     || request.isCancelled()
                     || request.id().equals(status.requestId())
-                    || !request.recipient().equals(lease.owner())) {
+                    || !request.recipient().equals(copy.parts().lease().owner())) {
                 return null;
             }
             mailbox.writeStatus(CutOverStatus.accepted(request.id()));
@@ -197,8 +169,8 @@ public final class CutOverRequestReceiver implements AutoCloseable {
             isRequestRenewed = !isFollower() && mailbox.readRequestAge().compareTo(MAX_REQUEST_AGE) < 0;
             CutOverRequest current = status.isFinal() ? request : mailbox.readRequest();
             if (current != null && current.id().equals(request.id())) {
-                if (current.instruction().sequence()
-                        > instruction.sequence()) { // a failover may bring back an earlier one
+                // A failover may bring back an earlier one.
+                if (current.instruction().sequence() > instruction.sequence()) {
                     instruction = current.instruction();
                 }
                 if (current.isCancelled()) {
@@ -207,10 +179,9 @@ public final class CutOverRequestReceiver implements AutoCloseable {
             } else if (clocks.nowNanos() - lastSeenNanos < MISSING_REQUEST_TIMEOUT.toNanos()) {
                 return lastSeenNanos;
             } else {
-                cancel(
-                        worker,
-                        (isFollower() ? "the coordinating sync process (member 0)" : "the command that requested it")
-                                + " has crashed, is hung, or cannot reach the target");
+                String sender =
+                        isFollower() ? "the coordinating sync process (member 0)" : "the command that requested it";
+                cancel(worker, sender + " has crashed, is hung, or cannot reach the target");
             }
         } catch (RetryLaterException | OperatorNeededException e) {
             onMailboxFailure(e); // no timeout: the sender cannot renew its request either
@@ -226,7 +197,7 @@ public final class CutOverRequestReceiver implements AutoCloseable {
     }
 
     private boolean isFollower() {
-        return options.member.index() > 0;
+        return member.index() > 0;
     }
 
     private void cancel(Thread worker, String reason) {
@@ -267,21 +238,22 @@ public final class CutOverRequestReceiver implements AutoCloseable {
                 notifySafely(listener::stopTheWriters);
             }
         };
+        MemberCutOver.Leader leader = new MemberCutOver.Leader() {
+            @Override
+            public MemberInstruction latestInstruction() {
+                return instruction;
+            }
+
+            @Override
+            public void acknowledge(MemberInstruction.@Nullable Ack ack) {
+                updateStatus(current -> current.withAck(ack));
+            }
+        };
         String failure = "The cut-over failed; see the output of sync";
         try {
             forwardingListener.step("Sync " + request.recipient() + " has accepted the cut-over request.");
             OrderedCutOver result =
-                    handler.cutOver(request.options(), forwardingListener, this::awaitRenewedRequest, new Leader() {
-                        @Override
-                        public MemberInstruction latestInstruction() {
-                            return instruction;
-                        }
-
-                        @Override
-                        public void acknowledge(MemberInstruction.@Nullable Ack ack) {
-                            updateStatus(current -> current.withAck(ack));
-                        }
-                    });
+                    handler.cutOver(request.options(), forwardingListener, this::awaitRenewedRequest, leader);
             if (!result.cutOver().done()) {
                 notifySafely(() -> listener.step(
                         "The cut-over was aborted, because sync could not confirm that the target matches the source"
@@ -317,7 +289,7 @@ public final class CutOverRequestReceiver implements AutoCloseable {
 
     private String describeCopyState(String cutOverFailure) {
         try {
-            handler.throwIfFailed();
+            copy.throwIfFailed();
             return isClosing ? "Start sync again to resume" : processLabel() + " keeps running";
         } catch (SyncException e) {
             String reason = String.valueOf(e.getMessage());
@@ -326,7 +298,7 @@ public final class CutOverRequestReceiver implements AutoCloseable {
     }
 
     private String processLabel() {
-        return options.member.isOnly() ? "Sync" : "Sync process " + options.member;
+        return member.isOnly() ? "Sync" : "Sync process " + member;
     }
 
     /** Synchronized because the comparison's threads report progress too. */

@@ -63,12 +63,8 @@ public final class CutOverRequestSender implements AutoCloseable {
      */
     private Member recipient;
     /** A placeholder until {@link #send} is called. */
-    private volatile CutOverRequest request = new CutOverRequest(
-            "",
-            "",
-            new CutOverRequest.Options(Duration.ZERO, false, false, Duration.ZERO, false),
-            false,
-            MemberInstruction.INITIAL);
+    private volatile CutOverRequest request =
+            new CutOverRequest("", "", CutOverRequest.Options.DEFAULTS, false, MemberInstruction.INITIAL);
 
     private volatile MemberInstruction instruction = MemberInstruction.INITIAL;
     private volatile MemberInstruction.@Nullable Ack latestAck;
@@ -86,13 +82,8 @@ public final class CutOverRequestSender implements AutoCloseable {
     private boolean stopPromptShown;
     private boolean wasUnresponsive;
 
+    /** @param recipient a follower if the leader of a shared copy sends the request. Other threads may then call the package-private methods */
     public CutOverRequestSender(
-            ServerAccess target, MetadataKeys metadataKeys, CutOverListener listener, LongSupplier nanoClock) {
-        this(target, metadataKeys, Member.ONLY, listener, nanoClock);
-    }
-
-    /** For requests from the leader of a shared copy to another member. Other threads may then call the package-private methods. */
-    CutOverRequestSender(
             ServerAccess target,
             MetadataKeys metadataKeys,
             Member recipient,
@@ -112,8 +103,7 @@ public final class CutOverRequestSender implements AutoCloseable {
         } catch (RetryLaterException e) {
             throw new SyncException("Cannot send the cut-over request: " + e.getMessage() + ". Try again", e);
         }
-        timeoutStartNanos = nanoClock.getAsLong();
-        lastRenewalNanos = timeoutStartNanos - RENEW_INTERVAL.toNanos();
+        scheduleRenewal();
         CutOverStatus finalStatus = awaitFinalStatus();
         OrderedCutOver result = finalStatus.result();
         if (isInterrupted && (result == null || !result.cutOver().done())) {
@@ -240,43 +230,57 @@ public final class CutOverRequestSender implements AutoCloseable {
 
     private void cancel() {
         request = request.cancelled();
+        scheduleRenewal();
+    }
+
+    /** Makes the next poll write the request, and restarts the timeout. */
+    private void scheduleRenewal() {
         timeoutStartNanos = nanoClock.getAsLong();
         lastRenewalNanos = timeoutStartNanos - RENEW_INTERVAL.toNanos();
     }
 
-    /**
-     * Reads the status once, and renews the request if that is due. Returns the final status; null while there is none.
-     *
-     * <p>If no status is found, one of three timeouts applies. An accepted request fails, a cancelled request is given up, and a request
-     * that is still unanswered is cancelled.
-     */
+    /** Reads the status once, and renews the request if that is due. Returns the final status; null while there is none. */
     private @Nullable CutOverStatus poll() throws RetryLaterException, InterruptedException {
         CutOverMailbox.ReceivedStatus received = mailbox.readStatus(request.id());
-        if (received != null) {
-            timeoutStartNanos = nanoClock.getAsLong();
-            stage = Stage.ACCEPTED;
-            statusWrittenNanos = timeoutStartNanos - received.age().toNanos();
-            if (!received.status().isFinal()) {
-                latestAck = received.status().ack();
-            }
-            relayProgress(received.status());
-            if (received.status().isFinal()) {
-                stage = Stage.ENDED;
-                return adjustForAge(received.status(), received.age());
-            }
-            if (isUnresponsive() && !wasUnresponsive) {
-                listener.step("Sync " + request.recipient() + " has sent no status update for "
-                        + UNRESPONSIVE_AFTER.toSeconds()
-                        + " s. If it has crashed or is hung, any write pause on the source ends within 10 s. Do not"
-                        + " switch to the target yet.");
-            }
-            wasUnresponsive = isUnresponsive();
-            if (recipient.index() > 0
-                    && request.isCancelled()
-                    && isUnresponsive()) { // a follower cannot complete the cut-over alone
-                return received.status().withFailure(missingStatusMessage());
-            }
-        } else if (stage == Stage.ACCEPTED) {
+        CutOverStatus finalStatus = received == null ? onNoStatus() : onStatus(received.status(), received.age());
+        if (finalStatus != null) {
+            return finalStatus;
+        }
+        if (hasElapsed(RENEW_INTERVAL, lastRenewalNanos)
+                || request.instruction().sequence() != instruction.sequence()) {
+            renew();
+        }
+        return null;
+    }
+
+    private @Nullable CutOverStatus onStatus(CutOverStatus status, Duration age)
+            throws RetryLaterException, InterruptedException {
+        timeoutStartNanos = nanoClock.getAsLong();
+        stage = Stage.ACCEPTED;
+        statusWrittenNanos = timeoutStartNanos - age.toNanos();
+        if (!status.isFinal()) {
+            latestAck = status.ack();
+        }
+        relayProgress(status);
+        if (status.isFinal()) {
+            stage = Stage.ENDED;
+            return adjustForAge(status, age);
+        }
+        if (isUnresponsive() && !wasUnresponsive) {
+            listener.step("Sync " + request.recipient() + " has sent no status update for "
+                    + UNRESPONSIVE_AFTER.toSeconds()
+                    + " s. If it has crashed or is hung, any write pause on the source ends within 10 s. Do not"
+                    + " switch to the target yet.");
+        }
+        wasUnresponsive = isUnresponsive();
+        // A follower cannot complete the cut-over alone.
+        boolean givesUp = recipient.index() > 0 && request.isCancelled() && isUnresponsive();
+        return givesUp ? status.withFailure(missingStatusMessage()) : null;
+    }
+
+    /** After its timeout, an accepted request fails, a cancelled one is given up, and an unanswered one is cancelled. */
+    private @Nullable CutOverStatus onNoStatus() throws RetryLaterException, InterruptedException {
+        if (stage == Stage.ACCEPTED) {
             if (hasElapsed(MISSING_STATUS_TIMEOUT, timeoutStartNanos)) {
                 return CutOverStatus.accepted(request.id()).withFailure(missingStatusMessage());
             }
@@ -286,10 +290,6 @@ public final class CutOverRequestSender implements AutoCloseable {
             }
         } else if (hasElapsed(ACCEPT_TIMEOUT, timeoutStartNanos)) {
             cancel();
-        }
-        if (hasElapsed(RENEW_INTERVAL, lastRenewalNanos)
-                || request.instruction().sequence() != instruction.sequence()) {
-            renew();
         }
         return null;
     }
@@ -306,12 +306,9 @@ public final class CutOverRequestSender implements AutoCloseable {
         lastRenewalNanos = nanoClock.getAsLong();
     }
 
-    /**
-     * Passes new progress lines to the listener. The prompt to stop the application's writers is passed once, at its position among the
-     * lines (-1 if there is no prompt).
-     */
+    /** Passes new progress lines to the listener. The prompt to stop the writers is passed once, at its position among the lines. */
     private void relayProgress(CutOverStatus status) {
-        if (status.stopPromptLine() >= 0 && !stopPromptShown) {
+        if (status.hasStopPrompt() && !stopPromptShown) {
             relayLinesUpTo(status, status.stopPromptLine());
             stopPromptShown = true;
             if (!request.isCancelled() && status.failure() == null) {

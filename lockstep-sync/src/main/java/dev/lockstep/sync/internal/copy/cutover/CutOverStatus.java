@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param totalLines how many progress messages there have been
  * @param recentLines the most recent messages
- * @param stopPromptLine the value of {@code totalLines} when the operator was asked to stop the writers; -1 if not asked
+ * @param stopPromptLine the value of {@code totalLines} when the operator was asked to stop the writers, or {@link #NO_PROMPT}
  * @param result the outcome with the comparison of source and target; null until the cut-over is done, or has found a difference
  * @param failure why the cut-over ended without a result; otherwise null
  * @param ack a follower's acknowledgement of the leader's latest instruction; null while the follower is not ready, and in a status for the
@@ -37,11 +37,12 @@ record CutOverStatus(
         @Nullable String failure,
         MemberInstruction.@Nullable Ack ack) {
 
+    private static final long NO_PROMPT = -1;
     private static final int MAX_RECENT_LINES = 50;
     private static final String ACK_PROPERTY = "answer";
 
     static CutOverStatus accepted(String requestId) {
-        return new CutOverStatus(requestId, 0, List.of(), -1, null, null, null);
+        return new CutOverStatus(requestId, 0, List.of(), NO_PROMPT, null, null, null);
     }
 
     CutOverStatus withLine(String line) {
@@ -67,6 +68,10 @@ record CutOverStatus(
         return new CutOverStatus(requestId, totalLines, recentLines, stopPromptLine, result, failure, next);
     }
 
+    boolean hasStopPrompt() {
+        return stopPromptLine > NO_PROMPT;
+    }
+
     boolean isFinal() {
         return result != null || failure != null;
     }
@@ -74,8 +79,8 @@ record CutOverStatus(
     /** The retained lines numbered from {@code first} (inclusive) to {@code end} (exclusive). */
     List<String> linesBetween(long first, long end) {
         long dropped = totalLines - recentLines.size();
-        int to = (int) Math.max(0, Math.min(end, totalLines) - dropped);
-        return recentLines.subList((int) Math.min(to, Math.max(0, first - dropped)), to);
+        int to = Math.clamp(end - dropped, 0, recentLines.size());
+        return recentLines.subList(Math.clamp(first - dropped, 0, to), to);
     }
 
     /** The property names are a stored format. */

@@ -6,7 +6,6 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.copy.cutover.CutOverDecision.Step;
 import dev.lockstep.sync.internal.copy.cutover.SourcePause.PrimaryPosition;
 import dev.lockstep.sync.internal.transfer.server.Clocks;
-import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.verify.VerifyResult;
 import java.time.Duration;
 import java.util.List;
@@ -26,8 +25,16 @@ final class MemberCutOver implements CutOverTask {
 
     private static final long POLL_MILLIS = 2;
 
+    /** Member 0, as this member sees it. Thread-safe. */
+    interface Leader {
+
+        MemberInstruction latestInstruction();
+
+        /** @param ack the acknowledgement of an instruction; null to withdraw it, because this member must compare its keys again */
+        void acknowledge(MemberInstruction.@Nullable Ack ack);
+    }
+
     private final ControlledCopy copy;
-    private final TargetAccess targetAccess;
     private final Clocks clocks;
     /**
      * Compares this member's slots. {@code converge()} rechecks the changed keys until few are left, and {@code refresh()} keeps their
@@ -40,7 +47,7 @@ final class MemberCutOver implements CutOverTask {
     private final WriteStopMode stopMode;
 
     private final Consumer<String> progress;
-    private final CutOverRequestReceiver.Leader leader;
+    private final Leader leader;
     private final Supplier<@Nullable VerifyResult> latestResult;
 
     MemberCutOver(
@@ -49,10 +56,9 @@ final class MemberCutOver implements CutOverTask {
             WriteStopMode stopMode,
             Proof proof,
             Consumer<String> progress,
-            CutOverRequestReceiver.Leader leader,
+            Leader leader,
             Supplier<@Nullable VerifyResult> latestResult) {
         this.copy = copy;
-        this.targetAccess = copy.parts().targetAccess();
         this.clocks = copy.parts().clocks();
         this.comparison = new CutOverComparison(copy, stopMode, proof, progress);
         this.progress = progress;
@@ -104,15 +110,12 @@ final class MemberCutOver implements CutOverTask {
                 return stopCopy(instruction, ackedSequence);
             }
             String invalidationReason = comparison.invalidationReason();
-            // There is no time to compare again while the source is paused. Otherwise withdraw readiness, and start
-            // over.
-            if (invalidationReason != null
-                    && instruction.kind() == MemberInstruction.Kind.COMPARE
-                    && stopMode == WriteStopMode.PAUSE) {
-                throw new SyncException(
-                        "The comparison is no longer valid, because " + invalidationReason + ". Retry the cut-over");
-            }
             if (invalidationReason != null) {
+                // There is no time to compare again while the source is paused.
+                if (instruction.kind() == MemberInstruction.Kind.COMPARE && stopMode == WriteStopMode.PAUSE) {
+                    throw new SyncException("The comparison is no longer valid, because " + invalidationReason
+                            + ". Retry the cut-over");
+                }
                 leader.acknowledge(null);
                 comparison.discard(invalidationReason);
                 return null;
@@ -151,8 +154,8 @@ final class MemberCutOver implements CutOverTask {
         if (comparison.invalidationReason() != null) {
             return false;
         }
-        // Called only to throw if the copy had a failure. The leader judges equality and client writes.
-        CutOverDecision.afterComparison(/* equal= */ true, /* writtenPrimary= */ null, comparison.hadCopyFailure());
+        // The leader judges equality and client writes.
+        CutOverDecision.requireNoFailure(comparison.hadCopyFailure());
         comparison.publishResult();
         return true;
     }
@@ -187,9 +190,7 @@ final class MemberCutOver implements CutOverTask {
             throw new SyncException("The comparison of source and target is no longer valid, because sync was"
                     + " interrupted by a failure. Retry the cut-over");
         }
-        // Abort if a managed service has pointed its address to a new primary.
-        AddressMoveGuard.requireNotMoved(copy.source(), "source");
-        AddressMoveGuard.requireNotMoved(targetAccess.servers(), "target");
+        AddressMoveGuard.requireNeitherSideMoved(copy);
         copy.stopCopier();
         copy.throwIfFailed();
         // Called only to throw if the copy had a failure, or has not caught up.

@@ -20,6 +20,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -100,9 +101,7 @@ final class SourcePause implements AutoCloseable {
         }
 
         boolean hasAcceptedWrite() {
-            return probeReply.isDone()
-                    && !probeReply.isCompletedExceptionally()
-                    && probeReply.join() instanceof Reply.Count;
+            return probeReply.state() == Future.State.SUCCESS && probeReply.resultNow() instanceof Reply.Count;
         }
 
         void close() {
@@ -110,6 +109,14 @@ final class SourcePause implements AutoCloseable {
             if (writeProbe != null) {
                 writeProbe.close();
             }
+        }
+    }
+
+    /** A command that has been sent to a primary. */
+    private record Sent(PausedPrimary paused, RespCommand command, CompletableFuture<Reply> reply) {
+
+        Reply await() throws RetryLaterException, InterruptedException {
+            return paused.connection.awaitOrError(reply, command);
         }
     }
 
@@ -189,8 +196,8 @@ final class SourcePause implements AutoCloseable {
         try {
             if (usesClientPause) {
                 requireNoImportByNewShard();
+                state = PauseState.SENT;
             }
-            state = usesClientPause ? PauseState.SENT : PauseState.NOT_SENT;
             synchronized (this) {
                 startNanos = nanoClock.getAsLong();
                 pauseAll(PAUSE_MILLIS);
@@ -257,14 +264,13 @@ final class SourcePause implements AutoCloseable {
         }
         longestPauseMillis = Math.max(longestPauseMillis, millis);
         long nowNanos = nanoClock.getAsLong();
-        RespCommand command = RespCommand.of("CLIENT", "PAUSE", Long.toString(millis), "WRITE");
-        List<CompletableFuture<Reply>> replies = sendAll(command);
-        for (int i = 0; i < primaries.size(); i++) {
-            replies.get(i).thenAccept(Objects.requireNonNull(primaries.get(i).foreignPauses)::onOwnPauseReply);
+        List<Sent> pauses = sendAll(RespCommand.of("CLIENT", "PAUSE", Long.toString(millis), "WRITE"));
+        for (Sent sent : pauses) {
+            sent.reply.thenAccept(Objects.requireNonNull(sent.paused.foreignPauses)::onOwnPauseReply);
         }
-        for (int i = 0; i < primaries.size(); i++) {
-            PausedPrimary paused = primaries.get(i);
-            Reply reply = paused.connection.awaitOrError(replies.get(i), command);
+        for (Sent sent : pauses) {
+            PausedPrimary paused = sent.paused;
+            Reply reply = sent.await();
             if (!(reply instanceof Reply.Status)) {
                 String reason = reply instanceof Reply.Failure failure ? failure.text() : String.valueOf(reply);
                 throw new OperatorNeededException(
@@ -283,27 +289,21 @@ final class SourcePause implements AutoCloseable {
     }
 
     private List<PrimaryPosition> readPositions() throws RetryLaterException, InterruptedException {
-        List<CompletableFuture<Reply>> replies = sendAll(PrimaryPosition.INFO);
+        List<Sent> infos = sendAll(PrimaryPosition.INFO);
         if (usesClientPause) {
             requirePaused();
         }
         List<PrimaryPosition> positions = new ArrayList<>();
-        for (int i = 0; i < primaries.size(); i++) {
-            PausedPrimary paused = primaries.get(i);
-            positions.add(PrimaryPosition.of(
-                    paused.shard.name(),
-                    paused.connection.node(),
-                    paused.connection.awaitOrError(replies.get(i), PrimaryPosition.INFO)));
+        for (Sent sent : infos) {
+            positions.add(PrimaryPosition.of(sent.paused.shard.name(), sent.paused.connection.node(), sent.await()));
         }
         return positions;
     }
 
     private void requirePaused() throws RetryLaterException, InterruptedException {
-        List<CompletableFuture<Reply>> replies = sendAll(ForeignPauseDetector.INFO_COMMANDSTATS);
-        for (int i = 0; i < primaries.size(); i++) {
-            PausedPrimary paused = primaries.get(i);
-            long unpauseCount = ForeignPauseDetector.unpauseCount(
-                    paused.connection.awaitOrError(replies.get(i), ForeignPauseDetector.INFO_COMMANDSTATS));
+        for (Sent sent : sendAll(ForeignPauseDetector.INFO_COMMANDSTATS)) {
+            PausedPrimary paused = sent.paused;
+            long unpauseCount = ForeignPauseDetector.unpauseCount(sent.await());
             if (paused.unpauseCount >= 0 && unpauseCount > paused.unpauseCount) {
                 throw new RetryLaterException("another client ended the write pause on " + paused.connection.node());
             }
@@ -315,8 +315,10 @@ final class SourcePause implements AutoCloseable {
         }
     }
 
-    private List<CompletableFuture<Reply>> sendAll(RespCommand command) {
-        return primaries.stream().map(paused -> paused.connection.send(command)).toList();
+    private List<Sent> sendAll(RespCommand command) {
+        return primaries.stream()
+                .map(paused -> new Sent(paused, command, paused.connection.send(command)))
+                .toList();
     }
 
     private void runRenewalLoop() {
@@ -435,25 +437,22 @@ final class SourcePause implements AutoCloseable {
      */
     private boolean unpause() {
         boolean interrupted = false;
-        List<NodeAddress> stillPaused = new ArrayList<>();
-        List<CompletableFuture<Reply>> counters = sendAll(ForeignPauseDetector.INFO_COMMANDSTATS);
-        for (int i = 0; i < primaries.size(); i++) {
+        List<String> stillPaused = new ArrayList<>();
+        for (Sent counters : sendAll(ForeignPauseDetector.INFO_COMMANDSTATS)) {
+            String node = counters.paused.connection.node().toString();
             try {
-                if (!unpause(primaries.get(i), counters.get(i))) {
-                    stillPaused.add(primaries.get(i).connection.node());
+                if (!unpause(counters.paused, counters.reply)) {
+                    stillPaused.add(node);
                 }
             } catch (InterruptedException e) {
-                stillPaused.add(primaries.get(i).connection.node());
+                stillPaused.add(node);
                 interrupted = true;
             }
         }
         if (!stillPaused.isEmpty()) {
-            progress.accept("Not sending CLIENT UNPAUSE to "
-                    + String.join(
-                            ", ", stillPaused.stream().map(Object::toString).toList())
+            progress.accept("Not sending CLIENT UNPAUSE to " + String.join(", ", stillPaused)
                     + ". The server is unresponsive, or another client may have paused it too. Sync's write pause"
-                    + " expires automatically within " + longestPauseMillis / 1_000
-                    + " s.");
+                    + " expires automatically within " + longestPauseMillis / 1_000 + " s.");
         }
         return interrupted;
     }

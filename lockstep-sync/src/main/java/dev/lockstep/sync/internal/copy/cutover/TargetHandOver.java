@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.copy.cutover;
 import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.DivergenceException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.key.MetadataKeys;
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.transfer.server.Clocks;
@@ -53,6 +54,7 @@ public final class TargetHandOver implements AutoCloseable {
     private final TargetAccess targetAccess;
     private final TargetLease lease;
     private final CopyOptions options;
+    private final MetadataKeys keys;
     private final Clocks clocks;
     private final String sourceForMark;
     /** The cut-over mark, once it may have been written; otherwise null. */
@@ -76,6 +78,7 @@ public final class TargetHandOver implements AutoCloseable {
         this.targetAccess = targetAccess;
         this.lease = lease;
         this.options = options;
+        this.keys = options.selection.metadataKeys();
         this.clocks = clocks;
     }
 
@@ -158,14 +161,10 @@ public final class TargetHandOver implements AutoCloseable {
 
     /** Deletes the records and writes the mark in one transaction, since a restarted copy that found neither would overwrite the target. */
     private void deleteRecords(ServerConnection node) throws RetryLaterException, InterruptedException {
-        RespCommand delete = RespCommand.of(
-                "DEL",
-                options.selection.metadataKeys().recordsKey(),
-                options.selection.metadataKeys().slotAssignmentKey());
+        RespCommand delete = RespCommand.of("DEL", keys.recordsKey(), keys.slotAssignmentKey());
 
         Instant now = Instant.ofEpochSecond(clocks.nowMillis() / 1_000);
-        CutOverMark writtenMark = new CutOverMark(
-                options.selection, now, options.selection.metadataKeys().name(), sourceForMark);
+        CutOverMark writtenMark = new CutOverMark(options.selection, now, keys.name(), sourceForMark);
         mark = writtenMark;
         node.callInTransaction(writtenMark.writeCommand(sourceShards), delete);
     }
@@ -199,10 +198,8 @@ public final class TargetHandOver implements AutoCloseable {
 
     private SyncException removalFailed(RetryLaterException cause) {
         return new SyncException(
-                "The target has all data, but the metadata keys "
-                        + options.selection.metadataKeys().prefix()
-                        + "* could not be deleted: " + cause.getMessage()
-                        + ". The source accepts writes again; restart sync",
+                "The target has all data, but the metadata keys " + keys.prefix() + "* could not be deleted: "
+                        + cause.getMessage() + ". The source accepts writes again; restart sync",
                 cause);
     }
 
@@ -233,9 +230,7 @@ public final class TargetHandOver implements AutoCloseable {
     private void unlinkMetadataKeys() throws RetryLaterException, InterruptedException {
         deletion = Deletion.CLEAN_UP_ATTEMPTED;
         withRetries(MAX_ATTEMPTS, primaries -> {
-            primaries
-                    .recordsConnection()
-                    .call("UNLINK", options.selection.metadataKeys().suspectKeysKey());
+            primaries.recordsConnection().call("UNLINK", keys.suspectKeysKey());
             MetadataCleanup.run(primaries, targetAccess, lease, options, leaseKeeper);
         });
     }
@@ -273,10 +268,9 @@ public final class TargetHandOver implements AutoCloseable {
     private static List<ShardRecord> checkRecords(List<Integer> shardNumbers, TargetNodes primaries)
             throws RetryLaterException, InterruptedException {
         Map<Integer, ShardRecord> stored = new HashMap<>();
-        new TargetStore(primaries)
-                .readCopyRecord()
-                .shards()
-                .forEach(shardRecord -> stored.put(shardRecord.shardNumber(), shardRecord));
+        for (ShardRecord record : new TargetStore(primaries).readCopyRecord().shards()) {
+            stored.put(record.shardNumber(), record);
+        }
         for (int shardNumber : shardNumbers) {
             ShardRecord record = stored.get(shardNumber);
             if (record == null || record.phase() != ShardRecord.Phase.LIVE) {
@@ -320,7 +314,7 @@ public final class TargetHandOver implements AutoCloseable {
         LOG.warn(
                 "Cannot delete the sync metadata keys {}* from the target: {}. These keys are no longer used;"
                         + " delete them manually",
-                options.selection.metadataKeys().prefix(),
+                keys.prefix(),
                 cause);
     }
 

@@ -38,13 +38,11 @@ record WriterReport(List<String> commands, List<String> clients) {
                 .filter(client -> mayWrite(client, suspectCommands, window))
                 .map(WriterReport::describeClient)
                 .toList();
+        List<String> commandLabels =
+                suspectCommands.stream().map(WriterReport::describeCommand).toList();
         return "The source has received writes in the last " + QuietPeriodTracker.formatSeconds(window) + "."
                 + formatList("Clients", clientLabels)
-                + formatList(
-                        "Commands",
-                        suspectCommands.stream()
-                                .map(name -> name.replace('|', ' ').toUpperCase(Locale.ROOT))
-                                .toList())
+                + formatList("Commands", commandLabels)
                 + formatList("Most recently changed or expired keys", clientLabels.isEmpty() ? keys : List.of());
     }
 
@@ -86,8 +84,11 @@ record WriterReport(List<String> commands, List<String> clients) {
             String value = client.getOrDefault(field, "");
             text.append(value.isEmpty() ? "" : field + " " + value + ", ");
         }
-        String command = client.getOrDefault("cmd", "").replace('|', ' ').toUpperCase(Locale.ROOT);
-        return text + "last command " + command + ")";
+        return text + "last command " + describeCommand(client.getOrDefault("cmd", "")) + ")";
+    }
+
+    private static String describeCommand(String name) {
+        return name.replace('|', ' ').toUpperCase(Locale.ROOT);
     }
 
     private static String formatList(String title, List<String> items) {

@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.copy.preflight.CopyMethod;
 import dev.lockstep.sync.internal.copy.preflight.InspectedDeployment;
 import dev.lockstep.sync.internal.copy.preflight.OverwriteCheck;
 import dev.lockstep.sync.internal.copy.preflight.PreflightRun;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import dev.lockstep.sync.internal.transfer.server.WriteBlock;
@@ -21,7 +22,6 @@ import dev.lockstep.sync.internal.transfer.state.SlotAssignment;
 import dev.lockstep.sync.internal.transfer.state.TargetStore;
 import dev.lockstep.sync.internal.transfer.target.TargetNode;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -47,25 +47,20 @@ final class CopyStartup {
     private final ServerAccess target;
     private final CopyOptions options;
     private final CopyEvents events;
-    private final Function<CopyOptions, CopyParts> partsFactory;
+    private final Clocks clocks;
     private final PreflightRun preflight;
     private final PsyncSupport psyncSupport;
     private final InspectedDeployment inspectedSource;
     /** On the way back, the target is a source that a cut-over has closed. */
     private final boolean isTargetClosed;
 
-    CopyStartup(
-            ServerAccess source,
-            ServerAccess target,
-            CopyOptions options,
-            CopyEvents events,
-            Function<CopyOptions, CopyParts> partsFactory)
+    CopyStartup(ServerAccess source, ServerAccess target, CopyOptions options, CopyEvents events, Clocks clocks)
             throws InterruptedException {
         this.source = source;
         this.target = target;
         this.options = options;
         this.events = events;
-        this.partsFactory = partsFactory;
+        this.clocks = clocks;
         this.preflight = new PreflightRun(source, target, options);
         this.psyncSupport = preflight.awaitPsyncSupport();
         preflight.requireCopyPossible(psyncSupport);
@@ -81,8 +76,8 @@ final class CopyStartup {
             if (isTargetClosed) {
                 reopenTarget();
             }
-            CopyParts parts = partsFactory.apply(
-                    options.member.isOnly() ? options : options.withAssignment(getOrCreateAssignment()));
+            CopyParts parts =
+                    newParts(options.member.isOnly() ? options : options.withAssignment(getOrCreateAssignment()));
             LeaseKeeper leaseKeeper = LeaseKeeper.start(parts.targetAccess(), parts.lease(), parts.options());
             boolean succeeded = false;
             try {
@@ -101,20 +96,26 @@ final class CopyStartup {
         }
     }
 
+    private CopyParts newParts(CopyOptions effectiveOptions) {
+        return CopyParts.create(
+                target, source.deployment().toString(), effectiveOptions, events::warnNotCopied, clocks);
+    }
+
     /**
      * Returns whether the target is closed.
      *
      * @throws SyncException if it is, and the copy may not overwrite it
      */
     private boolean checkClosedTarget() throws InterruptedException {
-        CopyParts parts = partsFactory.apply(options.with(next -> next.member = Member.ONLY));
+        CopyParts parts = newParts(options.with(next -> next.member = Member.ONLY));
         try {
             if (!WriteBlock.isBlocked(target)) {
                 return false;
             }
             preflight.checkSelection();
             try (TargetNodes primaries = parts.targetAccess().connectWithoutLease()) {
-                new OverwriteCheck(source, primaries, parts).requireConsent(false, true);
+                new OverwriteCheck(source, primaries, parts)
+                        .requireConsent(/* isOtherSource= */ false, /* wasClosed= */ true);
             }
             return true;
         } catch (RetryLaterException e) {
@@ -153,8 +154,8 @@ final class CopyStartup {
      * that the user's key mapping does not turn two source keys into one, and that the selection matches a key.
      */
     private CopyRecord prepare(CopyParts parts, CopyRecord existing) throws InterruptedException {
-        if (existing.shards().isEmpty()
-                || !inspectedSource.isSourceOf(existing)) { // a resumed copy checks the mapping on each write instead
+        // A resumed copy checks the mapping on each write instead.
+        if (existing.shards().isEmpty() || !inspectedSource.isSourceOf(existing)) {
             preflight.checkMapping(psyncSupport);
             preflight.checkSelection();
         }
@@ -166,8 +167,6 @@ final class CopyStartup {
             preparation.undo(storedRecord);
             throw e;
         }
-        // A cut-over mark protects a target that was handed to the application. Remove those that the user has chosen
-        // to override.
         preparation.removeCutOverMarks();
         return storedRecord;
     }
@@ -178,7 +177,7 @@ final class CopyStartup {
      */
     private SlotAssignment getOrCreateAssignment() throws RetryLaterException, InterruptedException {
         // Act as a single process for now, so that the lease covers all slots.
-        CopyParts parts = partsFactory.apply(options.with(next -> {
+        CopyParts parts = newParts(options.with(next -> {
             next.assigningMember = next.member;
             next.member = Member.ONLY;
         }));
@@ -186,10 +185,9 @@ final class CopyStartup {
         if (existing != null) {
             return existing;
         }
-        LeaseKeeper leaseKeeper = LeaseKeeper.start(parts.targetAccess(), parts.lease(), parts.options());
-        try (leaseKeeper) {
-            existing = findMatchingAssignment(
-                    parts); // check again under the lease: another member may just have stored one
+        try (LeaseKeeper leaseKeeper = LeaseKeeper.start(parts.targetAccess(), parts.lease(), parts.options())) {
+            // Check again under the lease: another member may just have stored one.
+            existing = findMatchingAssignment(parts);
             if (existing != null) {
                 return existing;
             }
@@ -206,12 +204,11 @@ final class CopyStartup {
         try (TargetNode metadataNode = parts.targetAccess().connectToRecords()) {
             ServerConnection node = metadataNode.connection();
             SlotAssignment assignment = SlotAssignment.read(node, parts.metadataKeys());
-            return assignment != null
-                            && !assignment.isEnded()
-                            && assignment.describeMismatch(options.member, options) == null
-                            && inspectedSource.isSourceOf(TargetStore.readCopyRecord(node, parts.metadataKeys()))
-                    ? assignment
-                    : null;
+            boolean matches = assignment != null
+                    && !assignment.isEnded()
+                    && assignment.describeMismatch(options.member, options) == null
+                    && inspectedSource.isSourceOf(TargetStore.readCopyRecord(node, parts.metadataKeys()));
+            return matches ? assignment : null;
         }
     }
 }

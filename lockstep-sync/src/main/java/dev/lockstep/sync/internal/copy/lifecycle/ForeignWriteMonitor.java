@@ -4,11 +4,10 @@ import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.copy.copier.ForeignWrites;
-import dev.lockstep.sync.internal.transfer.state.CopyOptions;
-import dev.lockstep.sync.internal.transfer.state.TargetLease;
 import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import java.util.List;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -24,32 +23,23 @@ final class ForeignWriteMonitor implements AutoCloseable {
     private static final long INTERVAL_MILLIS = 500;
 
     private final TargetAccess targetAccess;
-    private final TargetLease lease;
-    private final CopyOptions options;
+    private final Function<TargetNodes, ForeignWrites> newForeignWrites;
     private final Supplier<List<SyncProgress.Lane>> progress;
     private final Thread thread =
             Thread.ofPlatform().daemon().name("lockstep-foreign-writes").unstarted(this::run);
 
-    private ForeignWriteMonitor(
+    /** @param progress empty while the target may have other writers, as during a cut-over */
+    ForeignWriteMonitor(
             TargetAccess targetAccess,
-            TargetLease lease,
-            CopyOptions options,
+            Function<TargetNodes, ForeignWrites> newForeignWrites,
             Supplier<List<SyncProgress.Lane>> progress) {
         this.targetAccess = targetAccess;
-        this.lease = lease;
-        this.options = options;
+        this.newForeignWrites = newForeignWrites;
         this.progress = progress;
     }
 
-    /** @param progress empty while the target may have other writers, as during a cut-over */
-    static ForeignWriteMonitor start(
-            TargetAccess targetAccess,
-            TargetLease lease,
-            CopyOptions options,
-            Supplier<List<SyncProgress.Lane>> progress) {
-        ForeignWriteMonitor monitor = new ForeignWriteMonitor(targetAccess, lease, options, progress);
-        monitor.thread.start();
-        return monitor;
+    void start() {
+        thread.start();
     }
 
     private void run() {
@@ -73,7 +63,7 @@ final class ForeignWriteMonitor implements AutoCloseable {
                 return false;
             }
             try (TargetNodes target = targetAccess.connect()) {
-                new ForeignWrites(target, lease, options).record();
+                newForeignWrites.apply(target).record();
             }
             LOG.warn("Another client is writing to the target. If the application has moved there, end the sync with"
                     + " lockstep cut-over");
@@ -86,7 +76,7 @@ final class ForeignWriteMonitor implements AutoCloseable {
 
     private boolean gainsKeys(long work) throws RetryLaterException, InterruptedException {
         try (TargetNodes target = targetAccess.connectWithoutLease()) {
-            ForeignWrites writes = new ForeignWrites(target, lease, options);
+            ForeignWrites writes = newForeignWrites.apply(target);
             ForeignWrites.Size first = writes.readSize();
             ForeignWrites.Size latest = first;
             // A write of the copy reaches the target before it is counted, so the copy must also be idle after a

@@ -16,10 +16,8 @@ import dev.lockstep.sync.internal.copy.copier.SourceCopier;
 import dev.lockstep.sync.internal.copy.cutover.AddressMoveGuard;
 import dev.lockstep.sync.internal.copy.cutover.ControlledCopy;
 import dev.lockstep.sync.internal.copy.cutover.CutOverCoordinator;
-import dev.lockstep.sync.internal.copy.cutover.CutOverFollowers;
 import dev.lockstep.sync.internal.copy.cutover.CutOverProgress;
 import dev.lockstep.sync.internal.copy.cutover.CutOverRequest;
-import dev.lockstep.sync.internal.copy.cutover.CutOverRequestHandler;
 import dev.lockstep.sync.internal.copy.cutover.CutOverRequestReceiver;
 import dev.lockstep.sync.internal.copy.cutover.CutOverTask;
 import dev.lockstep.sync.internal.copy.cutover.TargetHandOver;
@@ -53,7 +51,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -104,16 +101,11 @@ public final class RunningCopy implements ControlledCopy, AutoCloseable {
     private volatile long lastInSyncNanos;
     private volatile @Nullable CutOverRequestReceiver requestReceiver;
 
-    public static RunningCopy start(
-            Deployment source,
-            Deployment target,
-            CopyOptions options,
-            LongSupplier nanoClock,
-            LongSupplier wallClockMillis)
+    public static RunningCopy start(Deployment source, Deployment target, CopyOptions options, Clocks clocks)
             throws InterruptedException {
         Deque<Runnable> closers = new ConcurrentLinkedDeque<>();
         try {
-            return new RunningCopy(source, target, options, nanoClock, wallClockMillis, closers);
+            return new RunningCopy(source, target, options, clocks, closers);
         } catch (InterruptedException | RuntimeException e) {
             runAll(closers.iterator());
             throw e;
@@ -124,8 +116,7 @@ public final class RunningCopy implements ControlledCopy, AutoCloseable {
             Deployment sourceDeployment,
             Deployment targetDeployment,
             CopyOptions options,
-            LongSupplier nanoClock,
-            LongSupplier wallClockMillis,
+            Clocks clocks,
             Deque<Runnable> closers)
             throws InterruptedException {
         this.closers = closers;
@@ -133,23 +124,12 @@ public final class RunningCopy implements ControlledCopy, AutoCloseable {
         NetworkThreads threads = closeOnShutdown(NetworkThreads.start(), NetworkThreads::close);
         this.source = closeOnShutdown(CheckRetrier.open(sourceDeployment, threads, "source"), ServerAccess::close);
         this.abandonmentWatcher =
-                closeOnShutdown(AbandonmentWatcher.start(source, "sync", nanoClock), AbandonmentWatcher::close);
+                closeOnShutdown(AbandonmentWatcher.start(source, "sync", clocks.nanos()), AbandonmentWatcher::close);
         ServerAccess target =
                 closeOnShutdown(CheckRetrier.open(targetDeployment, threads, "target"), ServerAccess::close);
         this.events = new CopyEvents(options.listener);
         LOG.debug("Running the preflight checks, and acquiring the write lock on the target");
-        CopyStartup.Result startup = new CopyStartup(
-                        source,
-                        target,
-                        options,
-                        events,
-                        effectiveOptions -> CopyParts.create(
-                                target,
-                                sourceDeployment.toString(),
-                                effectiveOptions,
-                                events::warnNotCopied,
-                                new Clocks(nanoClock, wallClockMillis)))
-                .start();
+        CopyStartup.Result startup = new CopyStartup(source, target, options, events, clocks).start();
         this.leaseKeeper = closeOnShutdown(startup.leaseKeeper(), LeaseKeeper::close);
         this.parts = startup.parts();
         this.copyMethod = startup.copyMethod();
@@ -157,13 +137,11 @@ public final class RunningCopy implements ControlledCopy, AutoCloseable {
         closers.push(this::recordStop);
         this.copier = startCopier(startup.storedRecord());
         if (ForeignWrites.areDetectable(parts.options())) {
-            closeOnShutdown(
-                    ForeignWriteMonitor.start(
-                            parts.targetAccess(),
-                            parts.lease(),
-                            parts.options(),
-                            () -> isCuttingOver.get() ? List.of() : copier.progress()),
-                    ForeignWriteMonitor::close);
+            ForeignWriteMonitor monitor = new ForeignWriteMonitor(
+                    parts.targetAccess(),
+                    parts::newForeignWrites,
+                    () -> isCuttingOver.get() ? List.of() : copier.progress());
+            closeOnShutdown(monitor, ForeignWriteMonitor::close).start();
         }
     }
 
@@ -210,8 +188,10 @@ public final class RunningCopy implements ControlledCopy, AutoCloseable {
     }
 
     @Override
-    public LeaseKeeper leaseKeeper() {
-        return leaseKeeper;
+    public TargetHandOver newHandOver() {
+        String sourceUri = source.deployment().toString();
+        return new TargetHandOver(
+                leaseKeeper, parts.targetAccess(), parts.lease(), parts.options(), parts.clocks(), sourceUri);
     }
 
     @Override
@@ -302,37 +282,19 @@ public final class RunningCopy implements ControlledCopy, AutoCloseable {
                     + " cut-over with CutOverOrder or lockstep cut-over");
         }
         WriteStopMode stopMode = parts.options().writesStopped ? WriteStopMode.STOPPED : WriteStopMode.PAUSE;
-        CutOverRequest.Options cutOverOptions = new CutOverRequest.Options(
-                hold,
-                stopMode == WriteStopMode.PAUSE,
-                /* comparesPaused= */ false,
-                Duration.ZERO,
-                parts.options().leavesSourceOpen);
-        TargetHandOver handOver = new TargetHandOver(
-                leaseKeeper,
-                parts.targetAccess(),
-                parts.lease(),
-                parts.options(),
-                parts.clocks(),
-                source.deployment().toString());
+        CutOverRequest.Options cutOverOptions = CutOverRequest.Options.DEFAULTS
+                .withHold(hold)
+                .withMayPause(stopMode == WriteStopMode.PAUSE)
+                .withLeavesSourceOpen(parts.options().leavesSourceOpen);
+        TargetHandOver handOver = newHandOver();
         CutOverListener listener = new CutOverListener() {
             @Override
             public void step(String line) {
                 progressLines.accept(line);
             }
         };
-        return runCutOver(
-                new CutOverCoordinator(
-                        this,
-                        handOver,
-                        new CutOverFollowers(
-                                parts.targetAccess(), parts.options().member, parts.clocks(), progressLines),
-                        cutOverOptions,
-                        stopMode,
-                        proof,
-                        listener,
-                        () -> {}),
-                handOver);
+        CutOverTask task = new CutOverCoordinator(this, handOver, cutOverOptions, stopMode, proof, listener, () -> {});
+        return runCutOver(task, handOver);
     }
 
     @Override
@@ -373,13 +335,7 @@ public final class RunningCopy implements ControlledCopy, AutoCloseable {
         if (requestReceiver != null) {
             throw new IllegalStateException("This sync already accepts cut-over requests");
         }
-        CutOverRequestReceiver receiver = new CutOverRequestReceiver(
-                new CutOverRequestHandler(this, proofFactory),
-                parts.targetAccess(),
-                parts.lease(),
-                parts.options(),
-                parts.clocks(),
-                listener);
+        CutOverRequestReceiver receiver = new CutOverRequestReceiver(this, proofFactory, listener);
         requestReceiver = receiver;
         receiver.start();
     }
@@ -439,7 +395,7 @@ public final class RunningCopy implements ControlledCopy, AutoCloseable {
         try {
             parts.lease().throwIfLost();
             try (TargetNodes primaries = parts.targetAccess().connect()) {
-                new ForeignWrites(primaries, parts.lease(), parts.options()).onStop();
+                parts.newForeignWrites(primaries).onStop();
             }
         } catch (RetryLaterException | OperatorNeededException e) {
             LOG.debug("Cannot record the stop in the target: {}", e.getMessage());

@@ -38,9 +38,9 @@ final class SourceHealth {
                 progress.units(),
                 progress.lagMillis(),
                 problem.toString(),
-                false,
+                /* isOnlyDelayed= */ false,
                 problem,
-                false);
+                /* awaitsSnapshot= */ false);
     }
 
     /**

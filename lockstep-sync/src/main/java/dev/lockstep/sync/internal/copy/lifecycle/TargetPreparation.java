@@ -7,7 +7,6 @@ import dev.lockstep.sync.Preflight;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.copy.copier.CopyEvents;
 import dev.lockstep.sync.internal.copy.copier.CopyParts;
-import dev.lockstep.sync.internal.copy.copier.ForeignWrites;
 import dev.lockstep.sync.internal.copy.preflight.InspectedDeployment;
 import dev.lockstep.sync.internal.copy.preflight.OverwriteCheck;
 import dev.lockstep.sync.internal.copy.preflight.SelectionCheck;
@@ -81,11 +80,10 @@ final class TargetPreparation {
         try (TargetNodes primaries = parts.targetAccess().connect()) {
             TargetStore store = new TargetStore(primaries);
             if (resumes) {
-                new ForeignWrites(primaries, parts.lease(), parts.options())
-                        .check(new SourceLossGuard(parts.options(), parts.clocks(), store, SourceLossGuard.ALL_SHARDS));
-            }
-            if (resumes && isUpToDate(stored)) {
-                return stored;
+                parts.newForeignWrites(primaries).check(lossGuard(store));
+                if (isUpToDate(stored)) {
+                    return stored;
+                }
             }
             // Check again under the lease: its previous holder may just have cut over.
             String cutOverError = CutOverMark.rejectionReason(CutOverMark.read(store.connection()), options);
@@ -95,15 +93,17 @@ final class TargetPreparation {
             if (resumes) {
                 return resume(primaries, store, stored);
             }
-            boolean isRebuiltSource = isOtherSource
-                    && new SourceLossGuard(parts.options(), parts.clocks(), store, SourceLossGuard.ALL_SHARDS)
-                            .checkOtherSource(source.configuredAddress());
+            boolean isRebuiltSource = isOtherSource && lossGuard(store).checkOtherSource(source.configuredAddress());
             return isRebuiltSource
                     ? restartAllShards(primaries, store, stored)
                     : startNewCopy(primaries, store, stored, isOtherSource);
         } catch (RetryLaterException e) {
             throw preparationFailed(e);
         }
+    }
+
+    private SourceLossGuard lossGuard(TargetStore store) {
+        return parts.newLossGuard(store, SourceLossGuard.ALL_SHARDS);
     }
 
     /** Whether the target needs no update. A named copy always does, since it must register. */

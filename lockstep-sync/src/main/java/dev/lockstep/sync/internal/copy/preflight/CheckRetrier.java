@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.copy.preflight;
 
 import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.ProblemCause;
@@ -35,16 +36,15 @@ public final class CheckRetrier {
 
     private CheckRetrier() {}
 
-    /** @throws RetryLaterException if the failure is not retryable */
-    static <T> T retry(Check<T> check, Predicate<RetryLaterException> isRetryable)
-            throws RetryLaterException, InterruptedException {
+    /** @throws SyncException if the failure is not retryable */
+    static <T> T retry(Check<T> check, Predicate<RetryLaterException> isRetryable) throws InterruptedException {
         CheckRetrier retrier = new CheckRetrier();
         while (true) {
             try {
                 return check.run();
             } catch (RetryLaterException e) {
                 if (!isRetryable.test(e)) {
-                    throw e;
+                    throw new SyncException("A preflight check failed: " + e.getMessage() + ". Try again", e);
                 }
                 retrier.pause(e);
             }

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param isTargetSharded whether the target is a Redis Cluster
  * @param storedCopy the target's record of a copy
  * @param leaseHolder the process that copies to the target now; null if there is none
- * @param writeBytesPerSecond how many bytes the source writes; -1 if that is not known
+ * @param writeBytesPerSecond how many bytes the source writes, or {@link #NOT_MEASURED}
  */
 record DeploymentFacts(
         List<ServerFacts> sources,
@@ -21,6 +21,8 @@ record DeploymentFacts(
         StoredCopy storedCopy,
         @Nullable String leaseHolder,
         long writeBytesPerSecond) {
+
+    static final long NOT_MEASURED = -1;
 
     /**
      * The state of an earlier copy in the target.
@@ -31,6 +33,11 @@ record DeploymentFacts(
      */
     record StoredCopy(boolean exists, @Nullable String selection, long metadataKeyCount) {
         static final StoredCopy NONE = new StoredCopy(false, null, 0);
+    }
+
+    /** Only what the servers report about themselves, which suffices for {@link PreflightChecks#fatal}. */
+    static DeploymentFacts ofServers(List<ServerFacts> sources, List<ServerFacts> targets, boolean isTargetSharded) {
+        return new DeploymentFacts(sources, targets, isTargetSharded, StoredCopy.NONE, null, NOT_MEASURED);
     }
 
     long sumAtSource(String field) {

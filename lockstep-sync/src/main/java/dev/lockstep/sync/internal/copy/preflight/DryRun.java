@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.copy.preflight;
 
+import dev.lockstep.format.internal.command.KeySelection;
 import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.ErrorReplyException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
@@ -8,7 +9,6 @@ import dev.lockstep.sync.Member;
 import dev.lockstep.sync.Preflight;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
-import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.server.ExpiryQuery;
@@ -33,14 +33,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.LongSummaryStatistics;
 import java.util.Set;
-import java.util.function.LongSupplier;
 
 /**
  * The dry run of a copy: runs the checks of a normal start, plus those that would delay a start too much, and reports all findings. It
  * changes nothing. Confined to one thread.
- *
- * <p>A copy works either by PSYNC or "keywise" (key by key, with DUMP and RESTORE). It stores its progress records and its lease in
- * metadata keys in the target. Copies that share a target have names; a sole copy is unnamed.
  */
 public final class DryRun {
 
@@ -58,21 +54,14 @@ public final class DryRun {
     private final CopyOptions options;
     private final ServerAccess source;
     private final ServerAccess target;
-    private final LongSupplier nanoClock;
-    private final LongSupplier wallClockMillis;
+    private final Clocks clocks;
     private final PreflightRun startChecks;
 
-    public DryRun(
-            ServerAccess source,
-            ServerAccess target,
-            CopyOptions options,
-            LongSupplier nanoClock,
-            LongSupplier wallClockMillis) {
-        this.nanoClock = nanoClock;
+    public DryRun(ServerAccess source, ServerAccess target, CopyOptions options, Clocks clocks) {
         this.options = options;
         this.source = source;
         this.target = target;
-        this.wallClockMillis = wallClockMillis;
+        this.clocks = clocks;
         this.startChecks = new PreflightRun(source, target, options);
     }
 
@@ -82,11 +71,7 @@ public final class DryRun {
 
     /** Takes a few seconds, unless it waits for a server that is loading or busy. */
     public Preflight run() throws InterruptedException {
-        try {
-            return new Preflight(CheckRetrier.retry(this::collectFindings, CheckRetrier.WHILE_LOADING_OR_BUSY));
-        } catch (RetryLaterException e) {
-            throw new SyncException("A preflight check failed: " + e.getMessage() + ". Try again", e);
-        }
+        return new Preflight(CheckRetrier.retry(this::collectFindings, CheckRetrier.WHILE_LOADING_OR_BUSY));
     }
 
     private List<Finding> collectFindings() throws RetryLaterException, InterruptedException {
@@ -106,15 +91,14 @@ public final class DryRun {
                 source, source.queryEach(primaries, Readiness::readFacts), MetadataKeys.UNNAMED);
         InspectedDeployment targetSide = InspectedDeployment.read(
                 target, target.queryEach(target.primaries(), Readiness::readFacts), metadataKeys());
-        CopyRecord storedRecord =
-                sourceSide.isSourceOf(targetSide.storedRecord()) ? targetSide.storedRecord() : CopyRecord.EMPTY;
+        boolean isSameSource = sourceSide.isSourceOf(targetSide.storedRecord());
+        CopyRecord storedRecord = isSameSource ? targetSide.storedRecord() : CopyRecord.EMPTY;
         PsyncSupport psyncSupport = startChecks.probePsync();
         CopyMethod method = startChecks.chooseMethod(psyncSupport, storedRecord);
         // Collect the settings and permissions of all primaries of both sides.
         List<ServerFacts> sources = source.queryEach(
                 primaries,
-                server -> new ServerInspection(server)
-                        .facts(requiredSourceCommands(method, psyncSupport, server), wallClockMillis, SOURCE_SETTINGS));
+                server -> inspect(server, requiredSourceCommands(method, psyncSupport, server), SOURCE_SETTINGS));
         List<ServerFacts> targets = new ArrayList<>();
         DeploymentFacts.StoredCopy storedCopy = DeploymentFacts.StoredCopy.NONE;
         String leaseHolder = null;
@@ -124,21 +108,18 @@ public final class DryRun {
             try (ServerConnection probe = target.probe(node)) {
                 // The first primary owns slot 0, which has the copy's records and lease.
                 if (targets.isEmpty()) {
-                    leaseHolder = probe.callOrError(
-                                    "GET", new MemberKeys(metadataKeys(), options.member).leaseOwnerKey())
-                            .string();
-                    memberConflicts = memberConflicts(probe, sourceSide.isSourceOf(targetSide.storedRecord()));
+                    String leaseKey = new MemberKeys(metadataKeys(), options.member).leaseOwnerKey();
+                    leaseHolder = probe.callOrError("GET", leaseKey).string();
+                    memberConflicts = memberConflicts(probe, isSameSource);
                     storedCopy = storedCopy(probe, storedRecord);
                 }
-                targets.add(new ServerInspection(probe)
-                        .facts(
-                                RequiredCommands.ofTarget(anySlotOf(node), target.isSharded(), metadataKeys()),
-                                wallClockMillis,
-                                TARGET_SETTINGS));
+                List<RespCommand> needed =
+                        RequiredCommands.ofTarget(anySlotOf(node), target.isSharded(), metadataKeys());
+                targets.add(inspect(probe, needed, TARGET_SETTINGS));
             }
         }
-        // In bytes per second; -1 (not measured) for a key-by-key copy, which uses no replication backlog.
-        long writeRate = method.isKeywise() ? -1 : measureWriteRate(primaries);
+        // A key-by-key copy uses no replication backlog.
+        long writeRate = method.isKeywise() ? DeploymentFacts.NOT_MEASURED : measureWriteRate(primaries);
         List<Finding> findings = new ArrayList<>(PreflightChecks.all(
                 new DeploymentFacts(sources, targets, target.isSharded(), storedCopy, leaseHolder, writeRate),
                 options,
@@ -146,13 +127,11 @@ public final class DryRun {
         if (method.isKeywise()) {
             ChangeDetection detection = ChangeDetection.probe(source, primaries);
             findings.add(method.keywiseWarning(detection));
-            findings.addAll(HotKeyCheck.run(source, primaries, detection, options.selection.withoutMapping()));
+            KeySelection atSource = options.selection.withoutMapping();
+            findings.addAll(HotKeyCheck.run(source, primaries, detection, atSource));
             sources.forEach(server -> findings.addAll(KeywiseChecks.check(server)));
-            findings.addAll(LargeKeyCheck.find(
-                    source,
-                    sources,
-                    options.selection.withoutMapping(),
-                    Runtime.getRuntime().maxMemory()));
+            long heapBytes = Runtime.getRuntime().maxMemory();
+            findings.addAll(LargeKeyCheck.find(source, sources, atSource, heapBytes));
         } else {
             findings.add(psyncFinding(method, psyncSupport));
             sources.forEach(server -> SourceChecks.checkSnapshot(server).ifPresent(findings::add));
@@ -164,7 +143,7 @@ public final class DryRun {
         findings.addAll(conflicts);
         if (new Preflight(conflicts).isClear()) { // otherwise its advice would mislead
             CopyOptions wholeCopy = options.with(next -> next.member = Member.ONLY);
-            CopyParts parts = CopyParts.create(target, "", wholeCopy, _ -> {}, new Clocks(nanoClock, wallClockMillis));
+            CopyParts parts = CopyParts.create(target, "", wholeCopy, _ -> {}, clocks);
             findings.addAll(TargetDataCheck.run(source, sourceSide, parts, targetSide.storedRecord()));
         }
         if (storedRecord.shards().isEmpty() && !options.endsByCutOver) {
@@ -182,6 +161,11 @@ public final class DryRun {
         findings.addAll(ValueCompatibilityCheck.run(options, source, target));
         findings.addAll(method.isKeywise() ? List.of() : checkSpool(sources));
         return findings;
+    }
+
+    private ServerFacts inspect(ServerConnection server, List<RespCommand> needed, String[] settings)
+            throws RetryLaterException, InterruptedException {
+        return new ServerInspection(server).facts(needed, clocks.wallMillis(), settings);
     }
 
     /** Finds running members whose options or source differ from this copy's. */
@@ -268,7 +252,6 @@ public final class DryRun {
         return writeRate;
     }
 
-    /** Checks the spool: the folder in which replication data is buffered until the target has it. */
     private List<Finding> checkSpool(List<ServerFacts> sources) {
         Path folder =
                 options.spoolFolder(source.deployment(), target.deployment()).toAbsolutePath();

@@ -99,7 +99,7 @@ final class HotKeyCheck {
         List<ChangeFeed> feeds = new ArrayList<>();
         try {
             for (NodeAddress node : primaries) {
-                feeds.add(kind.open(source, node, changes.computeIfAbsent(node, first -> new ChangeCounter())));
+                feeds.add(kind.open(source, node, changes.computeIfAbsent(node, _ -> new ChangeCounter())));
             }
             Thread.sleep(LISTENING_MILLIS);
         } finally {
@@ -123,12 +123,10 @@ final class HotKeyCheck {
                             .toList(),
                     Reply.Failure::isSlotMove);
             for (int i = 0; i < keys.size(); i++) {
-                HotKey key = new HotKey(
-                        keys.get(i),
-                        sizes.get(i).number(0),
-                        changes.getOrDefault(keys.get(i).name(), 0));
-                if (isTooLarge(key.bytes(), key.changes())) {
-                    hotKeys.add(key);
+                long bytes = sizes.get(i).number(0);
+                int count = changes.getOrDefault(keys.get(i).name(), 0);
+                if (isTooLarge(bytes, count)) {
+                    hotKeys.add(new HotKey(keys.get(i), bytes, count));
                 }
             }
         }

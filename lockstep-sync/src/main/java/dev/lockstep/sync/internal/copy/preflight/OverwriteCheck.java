@@ -70,11 +70,9 @@ public final class OverwriteCheck {
         if (!isOtherSource && isOwnCopyWithoutRecords()) {
             return true;
         }
-        new ExistingKeys(target, parts.targetAccess(), parts.lease(), parts.warnings())
-                .requireNone(
-                        isOtherSource
-                                ? ExistingKeys.Operation.COPY_OVER_OTHER_SOURCE
-                                : ExistingKeys.Operation.FIRST_COPY);
+        ExistingKeys.Operation operation =
+                isOtherSource ? ExistingKeys.Operation.COPY_OVER_OTHER_SOURCE : ExistingKeys.Operation.FIRST_COPY;
+        new ExistingKeys(target, parts.targetAccess(), parts.lease(), parts.warnings()).requireNone(operation);
         if (!options.selection.sharesTarget()) {
             requireNoOtherLibraries();
         }
@@ -166,16 +164,10 @@ public final class OverwriteCheck {
 
     /** The mark is on one shard, and says nothing of another that has restarted empty. */
     private void requireNoLossSince(CutOverMark mark) throws RetryLaterException, InterruptedException {
-        long ageSeconds = Duration.between(
-                        mark.time(), Instant.ofEpochMilli(parts.clocks().nowMillis()))
-                .toSeconds();
-        LossDetector detector = new LossDetector(
-                parts.targetAccess(),
-                parts.options(),
-                parts.clocks(),
-                target,
-                new SourceLossGuard(
-                        parts.options(), parts.clocks(), new TargetStore(target), SourceLossGuard.ALL_SHARDS));
+        Instant now = Instant.ofEpochMilli(parts.clocks().nowMillis());
+        long ageSeconds = Duration.between(mark.time(), now).toSeconds();
+        SourceLossGuard guard = parts.newLossGuard(new TargetStore(target), SourceLossGuard.ALL_SHARDS);
+        LossDetector detector = parts.newLossDetector(target, guard);
         for (Shard shard : source.shardsWithSlots()) {
             try (ServerConnection primary =
                     source.probe(ShardNodes.primary(shard).address())) {
@@ -209,26 +201,21 @@ public final class OverwriteCheck {
             throws RetryLaterException, InterruptedException {
         boolean flushes =
                 options.existing == Existing.WIPE && !parts.metadataKeys().isNamed();
-        TargetKeyScan.of(
-                        target,
-                        SlotSets.all(),
-                        flushes ? KeySelection.ALL : options.selection,
-                        (primary, database, keys) -> {
-                            for (byte[] name : keys) {
-                                DatabaseKey key = DatabaseKey.of(database, name);
-                                if (marks.stream().noneMatch(mark -> comesBack(key, mark.selection()))) {
-                                    throw new SyncException("The source was copied from " + latest.source()
-                                            + " with the selection '" + latest.selection()
-                                            + "', so syncing would delete"
-                                            + " target keys that the source never had under that name, such as the "
-                                            + key
-                                            + ". Nothing was changed. To copy back, use --existing replace, select only the"
-                                            + " copied keys, and reverse any mapping. To delete those keys anyway, add"
-                                            + " --overwrite-cut-over " + latest.time());
-                                }
-                            }
-                        })
-                .run();
+        TargetKeyScan.PageHandler requireAllComeBack = (primary, database, keys) -> {
+            for (byte[] name : keys) {
+                DatabaseKey key = DatabaseKey.of(database, name);
+                if (marks.stream().noneMatch(mark -> comesBack(key, mark.selection()))) {
+                    throw new SyncException("The source was copied from " + latest.source()
+                            + " with the selection '" + latest.selection() + "', so syncing would delete"
+                            + " target keys that the source never had under that name, such as the " + key
+                            + ". Nothing was changed. To copy back, use --existing replace, select only the"
+                            + " copied keys, and reverse any mapping. To delete those keys anyway, add"
+                            + " --overwrite-cut-over " + latest.time());
+                }
+            }
+        };
+        KeySelection replaced = flushes ? KeySelection.ALL : options.selection;
+        TargetKeyScan.of(target, SlotSets.all(), replaced, requireAllComeBack).run();
     }
 
     private boolean comesBack(DatabaseKey key, KeySelection outbound) {

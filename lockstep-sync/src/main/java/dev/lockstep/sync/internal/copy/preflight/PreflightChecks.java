@@ -27,7 +27,7 @@ import java.util.stream.Collectors;
  * Evaluates the INFO, settings and permissions collected from a source and a target before a copy starts. It contacts no server.
  *
  * <p>Each check adds findings for the user: OK, a warning, "unchecked" (the facts do not suffice to decide), or a failure, which prevents
- * the copy. A copy works either by PSYNC or "keywise" (key by key, with DUMP and RESTORE).
+ * the copy.
  */
 final class PreflightChecks {
 
@@ -50,7 +50,6 @@ final class PreflightChecks {
             List.of("multi", "exec", "scan", "get", "set", "incr", "del", "dump", "hget", "hset", "hgetall");
 
     private final DeploymentFacts facts;
-    /** The databases and keys that the user wants copied, and their mapping to the target. */
     private final KeySelection selection;
 
     private final CopyOptions options;
@@ -109,7 +108,7 @@ final class PreflightChecks {
         findings.add(new Finding(Weight.FAILS, message, advice));
     }
 
-    static String formatNumber(long number) {
+    private static String formatNumber(long number) {
         return String.format(Locale.ROOT, "%,d", number);
     }
 
@@ -130,23 +129,24 @@ final class PreflightChecks {
                 .max()
                 .orElse(0);
         if (libraries > 0) {
-            ok("The source has " + (libraries == 1 ? "1 function library" : libraries + " function libraries")
-                    + ", which will be copied too");
+            ok("The source has " + describeLibraries(libraries) + ", which will be copied too");
         }
     }
 
-    private String describeSide(List<ServerFacts> servers, IntPredicate copied) {
-        return (servers.size() == 1 ? "1 primary" : servers.size() + " primaries") + " running "
-                + servers.stream()
-                        .map(server -> server.version().toString())
-                        .distinct()
-                        .sorted()
-                        .collect(Collectors.joining(" and "))
-                + ", with " + Plural.of(countKeys(servers, copied), "key") + " and "
-                + mib(servers.stream()
-                        .mapToLong(server -> server.number("used_memory"))
-                        .sum())
-                + " of memory in use";
+    static String describeLibraries(int count) {
+        return count == 1 ? "1 function library" : count + " function libraries";
+    }
+
+    private static String describeSide(List<ServerFacts> servers, IntPredicate copied) {
+        String versions = servers.stream()
+                .map(server -> server.version().toString())
+                .distinct()
+                .sorted()
+                .collect(Collectors.joining(" and "));
+        long usedBytes =
+                servers.stream().mapToLong(server -> server.number("used_memory")).sum();
+        return (servers.size() == 1 ? "1 primary" : servers.size() + " primaries") + " running " + versions + ", with "
+                + Plural.of(countKeys(servers, copied), "key") + " and " + mib(usedBytes) + " of memory in use";
     }
 
     private void checkPermissions(boolean keywise) {
@@ -157,7 +157,7 @@ final class PreflightChecks {
         if (!selection.metadataKeys().isNamed()) {
             optional.add("watch");
         }
-        checkPermissions("target", facts.targets(), optional, false);
+        checkPermissions("target", facts.targets(), optional, /* warnsOfDeniedRepair= */ false);
         facts.targets().forEach(this::checkTargetCommands);
     }
 
@@ -327,9 +327,9 @@ final class PreflightChecks {
 
     private void checkDatabases() {
         Set<Integer> sourceDatabases = new TreeSet<>();
-        facts.sources()
-                .forEach(
-                        server -> sourceDatabases.addAll(server.keysByDatabase().keySet()));
+        for (ServerFacts server : facts.sources()) {
+            sourceDatabases.addAll(server.keysByDatabase().keySet());
+        }
         // Keep only the selected databases that would map to a database that the target lacks.
         sourceDatabases.removeIf(database -> !selection.hasSourceDatabase(database));
         ServerFacts target = facts.targets().getFirst();
@@ -340,12 +340,13 @@ final class PreflightChecks {
         if (sourceDatabases.isEmpty()) {
             return;
         }
+        boolean isPlainCluster = facts.isTargetSharded() && targetDatabaseCount == 1;
         String message = "The source has keys in " + (sourceDatabases.size() == 1 ? "database " : "databases ")
                 + sourceDatabases.stream().map(String::valueOf).collect(Collectors.joining(", ")) + ", but "
-                + (facts.isTargetSharded() && targetDatabaseCount == 1
+                + (isPlainCluster
                         ? "the target cluster has database 0 only"
                         : "the target has only " + Plural.of(targetDatabaseCount, "database"));
-        String advice = facts.isTargetSharded() && targetDatabaseCount == 1
+        String advice = isPlainCluster
                 ? "Select database 0 (--databases 0), map the other databases to 0 (--map-database),"
                         + " set cluster-databases on the target (Valkey 9), or copy to a non-cluster target"
                 : "Increase the '" + setting
@@ -357,7 +358,7 @@ final class PreflightChecks {
         }
     }
 
-    /** Checks that the replication backlog and the replica output buffer suffice for the write rate, which is -1 if it was not measured. */
+    /** Checks that the replication backlog and the replica output buffer suffice for the write rate, if that was measured. */
     private void checkSourceBuffers() {
         long bytesPerSecond = facts.writeBytesPerSecond();
         for (ServerFacts server : facts.sources()) {
@@ -426,19 +427,19 @@ final class PreflightChecks {
                                     + (isPartialCopy ? "selected " : "") + "keys that do not exist in the source",
                             "If you need these keys, choose another target");
                 case FAIL -> {} // OverwriteCheck decides, since it knows which keys are selected
-                case WIPE ->
-                    warn(
-                            "The target has " + Plural.of(targetKeys, "key") + ", and "
-                                    + (selection.metadataKeys().isNamed()
-                                            ? "the selected keys will be removed"
-                                            : selection.isAll()
-                                                    ? "will be emptied"
-                                                    : "will be emptied; even unselected keys will be removed")
-                                    + " (--existing wipe)",
-                            "");
+                case WIPE -> warn("The target has " + Plural.of(targetKeys, "key") + ", and " + describeWipe(), "");
                 case KEEP -> throw new IllegalStateException("--existing keep is not supported for a copy");
             }
         }
+    }
+
+    private String describeWipe() {
+        if (selection.metadataKeys().isNamed()) {
+            return "the selected keys will be removed (--existing wipe)";
+        }
+        return selection.isAll()
+                ? "will be emptied (--existing wipe)"
+                : "will be emptied; even unselected keys will be removed (--existing wipe)";
     }
 
     private void checkTargetWritable() {

@@ -39,7 +39,6 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -48,8 +47,7 @@ import org.slf4j.LoggerFactory;
  * Runs the checks before every start of a copy. They change nothing. A blocking finding is thrown as a {@code SyncException}, and a warning
  * is logged. Confined to one thread.
  *
- * <p>The package-private methods are shared with {@code DryRun}, which reports the findings instead. The copy's method (the {@code --way}
- * option) is either PSYNC or "keywise" (key by key, with DUMP and RESTORE).
+ * <p>The package-private methods are shared with {@code DryRun}, which reports the findings instead.
  */
 public final class PreflightRun {
     /* A check that could not be run has not passed, so it is retried. The source is retried after any failure but an authentication error,
@@ -118,13 +116,16 @@ public final class PreflightRun {
         requireDistinctDeployments();
         throwOrWarn(retryAtTarget(this::checkPin));
         CopyMethod method = chooseMethod(psyncSupport, CopyRecord.EMPTY);
-        Finding blocker = method.blockingFinding(metadataKeys());
-        throwOrWarn(blocker == null ? List.of() : List.of(blocker));
-        // The fatal checks need no stored copy, lease holder (null) or write rate (-1).
-        throwOrWarn(PreflightChecks.fatal(
-                new DeploymentFacts(sources, targets, target.isSharded(), DeploymentFacts.StoredCopy.NONE, null, -1),
-                options));
+        requireUsable(method);
+        throwOrWarn(PreflightChecks.fatal(DeploymentFacts.ofServers(sources, targets, target.isSharded()), options));
         throwOrWarn(retryAtTarget(() -> checkMethodAndCutOver(method, sources)));
+    }
+
+    private void requireUsable(CopyMethod method) {
+        Finding blocker = method.blockingFinding(metadataKeys());
+        if (blocker != null) {
+            throw new SyncException(blocker.toString());
+        }
     }
 
     /** Waits while the target's writes are paused, as they are after it has been the source of a cut-over. */
@@ -187,20 +188,11 @@ public final class PreflightRun {
     }
 
     private static <T> T retryAtSource(CheckRetrier.Check<T> check) throws InterruptedException {
-        return retry(check, CheckRetrier.UNLESS_AUTH_FAILED);
+        return CheckRetrier.retry(check, CheckRetrier.UNLESS_AUTH_FAILED);
     }
 
     private static <T> T retryAtTarget(CheckRetrier.Check<T> check) throws InterruptedException {
-        return retry(check, CheckRetrier.WHILE_LOADING_OR_BUSY);
-    }
-
-    private static <T> T retry(CheckRetrier.Check<T> check, Predicate<RetryLaterException> isRetryable)
-            throws InterruptedException {
-        try {
-            return CheckRetrier.retry(check, isRetryable);
-        } catch (RetryLaterException e) {
-            throw new SyncException("A preflight check failed: " + e.getMessage() + ". Try again", e);
-        }
+        return CheckRetrier.retry(check, CheckRetrier.WHILE_LOADING_OR_BUSY);
     }
 
     /** A deployment that is copied into itself would never catch up: each write would come back in the source's stream. */
@@ -309,9 +301,7 @@ public final class PreflightRun {
         throwOrWarn(sourceSide.checkOtherCopies(targetSide, options.selection));
         // A copy that was started by PSYNC cannot continue key by key. Only the record that was just read shows that.
         if (options.way == Way.KEY_BY_KEY && sourceSide.isSourceOf(targetSide.storedRecord())) {
-            Finding blocker =
-                    chooseMethod(probePsync(), targetSide.storedRecord()).blockingFinding(metadataKeys());
-            throwOrWarn(blocker == null ? List.of() : List.of(blocker));
+            requireUsable(chooseMethod(probePsync(), targetSide.storedRecord()));
         }
         return sourceSide;
     }

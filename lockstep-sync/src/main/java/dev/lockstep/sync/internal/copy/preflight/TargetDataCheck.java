@@ -7,8 +7,6 @@ import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.copy.copier.CopyParts;
-import dev.lockstep.sync.internal.copy.copier.ForeignWrites;
-import dev.lockstep.sync.internal.copy.copier.LossDetector;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import dev.lockstep.sync.internal.transfer.server.ShardNodes;
@@ -30,27 +28,22 @@ final class TargetDataCheck {
     static List<Finding> run(ServerAccess source, InspectedDeployment sourceSide, CopyParts parts, CopyRecord stored)
             throws RetryLaterException, InterruptedException {
         try (TargetNodes primaries = parts.targetAccess().connectWithoutLease()) {
-            TargetStore store = new TargetStore(primaries);
-            SourceLossGuard guard =
-                    new SourceLossGuard(parts.options(), parts.clocks(), store, SourceLossGuard.ALL_SHARDS);
+            SourceLossGuard guard = parts.newLossGuard(new TargetStore(primaries), SourceLossGuard.ALL_SHARDS);
             boolean isOtherSource = stored.isStarted() && !sourceSide.isSourceOf(stored);
             if (!stored.isStarted() || (isOtherSource && !guard.checkOtherSource(sourceSide.configuredAddress()))) {
-                new OverwriteCheck(source, primaries, parts)
-                        .requireConsent(
-                                isOtherSource,
-                                WriteBlock.isBlocked(parts.targetAccess().servers()));
+                boolean isClosed = WriteBlock.isBlocked(parts.targetAccess().servers());
+                new OverwriteCheck(source, primaries, parts).requireConsent(isOtherSource, isClosed);
                 return List.of();
             }
-            String refusal = new ForeignWrites(primaries, parts.lease(), parts.options()).findRefusal(guard);
+            String refusal = parts.newForeignWrites(primaries).findRefusal(guard);
             if (refusal != null) {
                 return List.of(new Finding(Weight.FAILS, refusal, ""));
             }
             for (Shard shard : source.shardsWithSlots()) {
                 try (ServerConnection primary =
                         source.probe(ShardNodes.primary(shard).address())) {
-                    String loss = new LossDetector(
-                                    parts.targetAccess(), parts.options(), parts.clocks(), primaries, guard)
-                            .findLoss(primary, SlotRange.toSet(shard.slots()));
+                    String loss =
+                            parts.newLossDetector(primaries, guard).findLoss(primary, SlotRange.toSet(shard.slots()));
                     if (loss != null) {
                         return List.of(new Finding(Weight.FAILS, loss, ""));
                     }

@@ -48,7 +48,9 @@ final class ValueCompatibilityCheck {
 
     private static final long BATCH_BYTES = 4 << 20;
     private static final long MAX_TOTAL_BYTES = 128 << 20;
+    /** The length of the name of every module's type. */
     private static final int MODULE_TYPE_LENGTH = 9;
+
     private static final int MAX_REPORTED_KEYS = 10;
 
     private final RdbFormat targetFormat;
@@ -93,13 +95,16 @@ final class ValueCompatibilityCheck {
         int libraries = 0;
         for (NodeAddress node : sources) {
             try (ServerConnection probe = from.probe(node)) {
-                RdbFormat source = new ServerInspection(probe).format();
-                FormatGap formatGap = source == null ? null : FormatGap.between(source, targetFormat);
-                if (formatGap != null && formatGap.lacksFunctions()) {
-                    libraries = Math.max(libraries, new ServerInspection(probe).libraryCount());
+                ServerInspection inspection = new ServerInspection(probe);
+                RdbFormat sourceFormat = inspection.format();
+                if (sourceFormat == null) {
+                    continue;
                 }
-                if (formatGap != null
-                        && (formatGap.lacksTypes() || !formatGap.losses().isEmpty())) {
+                FormatGap formatGap = FormatGap.between(sourceFormat, targetFormat);
+                if (formatGap.lacksFunctions()) {
+                    libraries = Math.max(libraries, inspection.libraryCount());
+                }
+                if (formatGap.lacksTypes() || !formatGap.losses().isEmpty()) {
                     check.scanNode(probe, formatGap);
                     anyScanned = true;
                 }
@@ -109,7 +114,7 @@ final class ValueCompatibilityCheck {
         if (libraries > 0) {
             findings.add(new Finding(
                     Weight.FAILS,
-                    "The source has " + (libraries == 1 ? "1 function library" : libraries + " function libraries")
+                    "The source has " + PreflightChecks.describeLibraries(libraries)
                             + ", but targets older than Redis 7.0 do not support functions",
                     "Remove them at the source with FUNCTION DELETE, or choose a newer target"));
         }
@@ -144,20 +149,6 @@ final class ValueCompatibilityCheck {
         }
         keysWithExpiringFields += checksHashes ? Math.max(0, keyspace.withExpiringFields()) : 0;
         totalKeys += keyspace.keys();
-        // For each built-in type, whether its values may use a feature that the target lacks, and so must be dumped.
-        Map<String, Boolean> mayLoseParts = Map.of(
-                "string",
-                false,
-                "list",
-                false,
-                "zset",
-                false,
-                "hash",
-                checksHashes,
-                "set",
-                checksSets,
-                "stream",
-                checksStreams);
         Scan scan = new Scan(database);
         do {
             if (pagesLeft-- <= 0) {
@@ -176,9 +167,15 @@ final class ValueCompatibilityCheck {
                 if (!passesByType(DatabaseKey.of(database, names.get(i)), type)) {
                     continue;
                 }
-                // Any other type is dumped if the target lacks some types, except a module's type (whose name has nine
-                // characters): its size may be unknown, and it is never converted.
-                if (mayLoseParts.getOrDefault(type, formatGap.lacksTypes() && type.length() != MODULE_TYPE_LENGTH)) {
+                boolean mayLoseParts = switch (type) {
+                    case "string", "list", "zset" -> false;
+                    case "hash" -> checksHashes;
+                    case "set" -> checksSets;
+                    case "stream" -> checksStreams;
+                    // A module's type is left out: its size may be unknown, and it is never converted.
+                    default -> formatGap.lacksTypes() && type.length() != MODULE_TYPE_LENGTH;
+                };
+                if (mayLoseParts) {
                     candidates.add(names.get(i));
                 }
             }

@@ -15,6 +15,7 @@ import dev.lockstep.sync.Sync;
 import dev.lockstep.sync.SyncSettings;
 import dev.lockstep.sync.Way;
 import dev.lockstep.sync.internal.copy.lifecycle.RunningCopy;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.internal.transfer.state.CopyOptions;
 import dev.lockstep.topology.Deployment;
@@ -201,8 +202,7 @@ class StalenessMonitorIT implements BackupListener {
                         Deployment.parse(source.uri() + SLOW),
                         Deployment.parse(target.uri() + SLOW),
                         new CopyOptions(),
-                        () -> System.nanoTime() + skipped.get().toNanos(),
-                        System::currentTimeMillis)) {
+                        new Clocks(() -> System.nanoTime() + skipped.get().toNanos(), System::currentTimeMillis))) {
             assertThat(copy.awaitInSync(BOUND)).isTrue();
             skipped.set(Duration.ofMinutes(minutes));
             copy.finish();

@@ -7,6 +7,7 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.copy.keywise.KeywiseCopier;
 import dev.lockstep.sync.internal.copy.lifecycle.RunningCopy;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.state.CopyOptions;
 import dev.lockstep.topology.Deployment;
 import java.time.Duration;
@@ -37,8 +38,7 @@ class RestingKeysIT {
                     Deployment.parse(source.uri() + SLOW),
                     Deployment.parse(target.uri() + SLOW),
                     new CopyOptions(),
-                    () -> Math.min(System.nanoTime(), stoppedAt.get()),
-                    System::currentTimeMillis)) {
+                    new Clocks(() -> Math.min(System.nanoTime(), stoppedAt.get()), System::currentTimeMillis))) {
                 assertThat(copy.awaitInSync(BOUND)).isTrue();
                 stoppedAt.set(System.nanoTime());
                 KeywiseCopier copier = (KeywiseCopier) copy.copier();
