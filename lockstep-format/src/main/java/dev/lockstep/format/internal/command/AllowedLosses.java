@@ -47,8 +47,7 @@ public final class AllowedLosses {
             case RELEASED_ENTRIES, DUPLICATE_IDS -> "a stream";
         };
         return "the source ran " + command.commandName() + " on the " + key + ", which is " + type + ", but the target"
-                + " does not support "
-                + loss.description() + ". Restart with --lose " + loss.optionValue()
+                + " does not support " + loss.description() + ". Restart with --lose " + loss.optionValue()
                 + ", or with an --exclude pattern that matches the key";
     }
 

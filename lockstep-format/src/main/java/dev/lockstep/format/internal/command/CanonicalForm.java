@@ -14,6 +14,9 @@ import static dev.lockstep.format.internal.command.Resp.ascii;
  */
 public final class CanonicalForm {
 
+    /** Where the options begin in {@code RESTORE key ttl payload [options]}. */
+    private static final int RESTORE_OPTIONS = 4;
+
     private CanonicalForm() {}
 
     /**
@@ -54,14 +57,15 @@ public final class CanonicalForm {
             case HGETDEL ->
                 new CommandBuilder("HDEL")
                         .add(args, 1)
-                        .addRemaining(args, indexOfFields(args, 2) + 2)
+                        .addRemaining(args, args.indexOfKeyword(2, "FIELDS") + 2)
                         .build();
             case HGETEX -> hgetex(args, nowMillis);
             case HSETEX -> ElementCommandNormalizer.normalizeSet(args, "FIELDS", 2, nowMillis);
             case XADD -> xadd(args);
             case XTRIM -> withoutLimit(args);
-            case FUNCTION_LOAD -> args.argEquals(2, "REPLACE") ? args : functionWithReplace(args, "LOAD", true);
-            case FUNCTION_RESTORE -> functionWithReplace(args, "RESTORE", false);
+            // With REPLACE, the same command from several source shards is not an error.
+            case FUNCTION_LOAD -> functionLoad(args);
+            case FUNCTION_RESTORE -> functionRestore(args);
             default -> args;
         };
     }
@@ -70,38 +74,40 @@ public final class CanonicalForm {
     public static boolean hasRelativeExpiry(ReplicatedCommand command, RespCommand args) {
         return switch (command) {
             case SETEX, PSETEX, EXPIRE, PEXPIRE, HEXPIRE, HPEXPIRE -> true;
-            case SET, GETEX, HGETEX, HSETEX, MSETEX -> {
-                // Options follow "SET key value", "MSETEX numkeys pairs...", or otherwise the key.
-                int optionsStart;
-                if (command == ReplicatedCommand.SET) {
-                    optionsStart = 3;
-                } else if (command == ReplicatedCommand.MSETEX) {
-                    optionsStart = Math.toIntExact(2 + 2 * args.number(1));
-                } else {
-                    optionsStart = 2;
-                }
-                boolean found = false;
-                for (int i = optionsStart; i + 1 < args.argCount() && !found && !args.argEquals(i, "FIELDS"); i++) {
-                    found = args.argEquals(i, "EX") || args.argEquals(i, "PX");
-                }
-                yield found;
-            }
-            case RESTORE, RESTORE_ASKING -> !hasRestoreOption(args, "ABSTTL") && args.number(2) != 0;
+            case SET -> hasRelativeOption(args, 3);
+            case GETEX, HGETEX, HSETEX -> hasRelativeOption(args, 2);
+            case MSETEX -> hasRelativeOption(args, indexOfMsetexOptions(args));
+            case RESTORE, RESTORE_ASKING -> !args.hasKeyword(RESTORE_OPTIONS, "ABSTTL") && args.number(2) != 0;
             default -> false;
         };
     }
 
+    private static boolean hasRelativeOption(RespCommand args, int optionsStart) {
+        for (int i = optionsStart; i + 1 < args.argCount() && !args.argEquals(i, "FIELDS"); i++) {
+            if (isRelativeOption(args, i)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Where the options begin in {@code MSETEX numkeys key value [key value …] [options]}. */
+    static int indexOfMsetexOptions(RespCommand args) {
+        return Math.toIntExact(2 + 2 * args.number(1));
+    }
+
+    private static boolean isRelativeOption(RespCommand args, int index) {
+        return args.argEquals(index, "EX") || args.argEquals(index, "PX");
+    }
+
     static boolean isExpiryOption(RespCommand args, int index) {
-        return args.argEquals(index, "EX")
-                || args.argEquals(index, "PX")
-                || args.argEquals(index, "EXAT")
-                || args.argEquals(index, "PXAT");
+        return isRelativeOption(args, index) || args.argEquals(index, "EXAT") || args.argEquals(index, "PXAT");
     }
 
     static long absoluteExpiryMillis(RespCommand args, int index, long nowMillis) {
         boolean inSeconds = args.argEquals(index, "EX") || args.argEquals(index, "EXAT");
         long millis = inSeconds ? secondsToMillis(args, index + 1) : args.number(index + 1);
-        return args.argEquals(index, "EX") || args.argEquals(index, "PX") ? nowMillis + millis : millis;
+        return isRelativeOption(args, index) ? nowMillis + millis : millis;
     }
 
     private static long secondsToMillis(RespCommand args, int index) {
@@ -196,8 +202,8 @@ public final class CanonicalForm {
     }
 
     private static RespCommand restore(RespCommand args, long nowMillis) {
-        boolean absolute = hasRestoreOption(args, "ABSTTL");
-        boolean replaces = hasRestoreOption(args, "REPLACE");
+        boolean absolute = args.hasKeyword(RESTORE_OPTIONS, "ABSTTL");
+        boolean replaces = args.hasKeyword(RESTORE_OPTIONS, "REPLACE");
         long ttlMillis = args.number(2);
         if (args.argEquals(0, "RESTORE") && replaces && (absolute || ttlMillis == 0)) {
             return args;
@@ -215,27 +221,8 @@ public final class CanonicalForm {
         return builder.build();
     }
 
-    private static boolean hasRestoreOption(RespCommand args, String option) {
-        for (int i = 4; i < args.argCount(); i++) {
-            if (args.argEquals(i, option)) {
-                return true;
-            }
-        }
-        return false;
-    }
-
-    /** @throws IndexOutOfBoundsException if the keyword FIELDS is missing */
-    private static int indexOfFields(RespCommand args, int from) {
-        int index = from;
-        while (!args.argEquals(index, "FIELDS")) {
-            index++;
-        }
-        return index;
-    }
-
     private static RespCommand fieldsExpireAt(RespCommand args, long expireAtMillis) {
-        // Called only to throw if FIELDS is missing.
-        indexOfFields(args, 3);
+        args.indexOfKeyword(3, "FIELDS"); // throws if it is missing
         return new CommandBuilder("HPEXPIREAT")
                 .add(args, 1)
                 .add(expireAtMillis)
@@ -247,7 +234,7 @@ public final class CanonicalForm {
         if (args.argEquals(2, "PERSIST")) {
             return new CommandBuilder("HPERSIST")
                     .add(args, 1)
-                    .addRemaining(args, indexOfFields(args, 3))
+                    .addRemaining(args, args.indexOfKeyword(3, "FIELDS"))
                     .build();
         }
         if (!isExpiryOption(args, 2)) {
@@ -256,7 +243,7 @@ public final class CanonicalForm {
         return new CommandBuilder("HPEXPIREAT")
                 .add(args, 1)
                 .add(absoluteExpiryMillis(args, 2, nowMillis))
-                .addRemaining(args, indexOfFields(args, 4))
+                .addRemaining(args, args.indexOfKeyword(4, "FIELDS"))
                 .build();
     }
 
@@ -275,20 +262,17 @@ public final class CanonicalForm {
         return StreamCommandOptions.withoutOption(args, "LIMIT");
     }
 
-    /**
-     * Adds REPLACE, so that the same command from several source shards is not an error. A RESTORE with the policy FLUSH or REPLACE is
-     * unchanged.
-     *
-     * @param optionFirst whether REPLACE precedes the payload, as in LOAD, or follows it, as in RESTORE
-     */
-    private static RespCommand functionWithReplace(RespCommand args, String subcommand, boolean optionFirst) {
-        if (!optionFirst && args.argCount() > 3 && !args.argEquals(3, "APPEND")) {
-            return args;
-        }
-        CommandBuilder builder = new CommandBuilder("FUNCTION").add(subcommand);
-        return optionFirst
-                ? builder.add("REPLACE").add(args, 2).build()
-                : builder.add(args, 2).add("REPLACE").build();
+    private static RespCommand functionLoad(RespCommand args) {
+        return args.argEquals(2, "REPLACE")
+                ? args
+                : RespCommand.of(ascii("FUNCTION"), ascii("LOAD"), ascii("REPLACE"), args.bytes(2));
+    }
+
+    private static RespCommand functionRestore(RespCommand args) {
+        boolean flushesOrReplaces = args.argCount() > 3 && !args.argEquals(3, "APPEND");
+        return flushesOrReplaces
+                ? args
+                : RespCommand.of(ascii("FUNCTION"), ascii("RESTORE"), args.bytes(2), ascii("REPLACE"));
     }
 
     static IndexOutOfBoundsException unknownOption(int index) {

@@ -12,8 +12,7 @@ import org.jspecify.annotations.Nullable;
  * command is refused if the target would lose data that the user has not allowed to be dropped. Confined to one thread.
  *
  * <p>The result is a {@code CommandEffect}, which describes what to send to the target. Commands that need no adaptation go to
- * {@code EffectDecision}, which classifies them by the slots of their keys. The <em>canonical</em> form of a command has absolute expiry
- * times, and omits conditions that the source has already checked.
+ * {@code EffectDecision}, which classifies them by the slots of their keys.
  */
 public final class CommandAdapter {
     /* A hash field or set member whose expiry time is dropped is still removed from the target, because the source replicates an HDEL or
@@ -126,18 +125,15 @@ public final class CommandAdapter {
         /** Rewrites an HSETEX or SADDEX as the command {@code name} (HSET or SADD), dropping the expiry time. */
         private CommandEffect withoutExpiry(String name, RespCommand canonical, Loss loss) {
             boolean hasExpiry = canonical.argEquals(2, "PXAT");
-            // The form is: name key [PXAT time | KEEPTTL] FIELDS|MEMBERS count elements...
-            int elementsStart = hasExpiry ? 6 : canonical.argEquals(2, "KEEPTTL") ? 5 : 4;
+            int elementsStart = ElementCommandNormalizer.indexOfCanonicalList(canonical) + 2; // after keyword and count
             RespCommand older = new CommandBuilder(name)
                     .add(canonical, 1)
                     .addRemaining(canonical, elementsStart)
                     .build();
-            // The first argument of SlotCommand determines the expected reply. It stays SADDEX, which accepts any
-            // reply. SADD would be expected to add a member, but the source may have changed only an expiry time.
-            CommandEffect effect = new CommandEffect.SingleSlot(new SlotCommand(
-                    command == ReplicatedCommand.SADDEX ? command : ReplicatedCommand.HSET,
-                    older,
-                    target.slot(older, 1)));
+            // The type determines the expected reply. It stays SADDEX, which accepts any reply. SADD would be
+            // expected to add a member, but the source may have changed only an expiry time.
+            ReplicatedCommand type = command == ReplicatedCommand.SADDEX ? command : ReplicatedCommand.HSET;
+            CommandEffect effect = new CommandEffect.SingleSlot(new SlotCommand(type, older, target.slot(older, 1)));
             return hasExpiry ? ifLossAllowed(loss, effect) : effect;
         }
 
@@ -159,18 +155,14 @@ public final class CommandAdapter {
             }
             if (idmpIndex >= 0
                     && target.supports(ReplicatedCommand.XIDMPRECORD)
-                    && entry instanceof CommandEffect.SingleSlot singleSlot) {
+                    && entry instanceof CommandEffect.SingleSlot(SlotCommand add)) {
                 RespCommand record = new CommandBuilder("XIDMPRECORD")
                         .add(xadd, 1)
                         .addRange(xadd, idmpIndex + 1, idmpIndex + 3)
                         .add(xadd, StreamCommandOptions.indexOfEntryId(xadd))
                         .build();
-                return new CommandEffect.Split(List.of(
-                        singleSlot.command(),
-                        new SlotCommand(
-                                ReplicatedCommand.XIDMPRECORD,
-                                record,
-                                singleSlot.command().slot())));
+                return new CommandEffect.Split(
+                        List.of(add, new SlotCommand(ReplicatedCommand.XIDMPRECORD, record, add.slot())));
             }
             // The server computes the ID of IDMPAUTO, so only the key's payload has it.
             return losses.tryAccept(Loss.DUPLICATE_IDS) ? entry : recopyKey();
@@ -186,8 +178,7 @@ public final class CommandAdapter {
                     ? null
                     : CommandEffect.Refused.untilRestart("the source ran " + command.commandName() + " on the "
                             + key() + ", which is " + type + ", but the target does not support that type. Restart"
-                            + " with an --exclude pattern that"
-                            + " matches the key");
+                            + " with an --exclude pattern that matches the key");
         }
 
         private CommandEffect skipBless() {

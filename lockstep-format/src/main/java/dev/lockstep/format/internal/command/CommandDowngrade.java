@@ -30,7 +30,7 @@ final class CommandDowngrade {
 
     /** The expiry time or KEEPTTL follows the last pair. */
     private static List<RespCommand> msetexToSets(RespCommand args) {
-        int optionsStart = Math.toIntExact(2 + 2 * args.number(1));
+        int optionsStart = CanonicalForm.indexOfMsetexOptions(args);
         List<RespCommand> commands = new ArrayList<>();
         for (int key = 2; key < optionsStart; key += 2) {
             commands.add(new CommandBuilder("SET")
@@ -43,24 +43,24 @@ final class CommandDowngrade {
     }
 
     private static List<RespCommand> hsetexToHset(RespCommand args, boolean supportsFieldExpiry) {
-        // FIELDS is at index 2 without an option, at 3 after KEEPTTL, and at 4 after PXAT time.
-        int fieldsIndex = args.argEquals(2, "FIELDS") ? 2 : args.argEquals(2, "KEEPTTL") ? 3 : 4;
+        boolean keepsExpiry = args.argEquals(2, "KEEPTTL");
+        boolean setsExpiry = args.argEquals(2, "PXAT");
+        int fieldsIndex = ElementCommandNormalizer.indexOfCanonicalList(args);
         RespCommand set = new CommandBuilder("HSET")
                 .add(args, 1)
                 .addRemaining(args, fieldsIndex + 2)
                 .build();
-        // HSET alone suffices if there is no expiry to set or keep. There is no equivalent for KEEPTTL if the target
-        // has field expiry (HSET would clear it), nor for PXAT if it has not.
-        if (fieldsIndex == 2 || (fieldsIndex == 3 && !supportsFieldExpiry)) {
-            return List.of(set);
-        } else if (fieldsIndex == 3 || !supportsFieldExpiry) {
+        if (!setsExpiry) {
+            // HSET would clear the expiry times that KEEPTTL keeps.
+            return keepsExpiry && supportsFieldExpiry ? List.of() : List.of(set);
+        }
+        if (!supportsFieldExpiry) {
             return List.of();
         }
         CommandBuilder expiry = new CommandBuilder("HPEXPIREAT")
                 .add(args, 1)
                 .add(args, 3)
-                .add(args, fieldsIndex)
-                .add(args, fieldsIndex + 1);
+                .addRange(args, fieldsIndex, fieldsIndex + 2);
         for (int field = fieldsIndex + 2; field < args.argCount(); field += 2) {
             expiry.add(args, field);
         }

@@ -49,7 +49,8 @@ public sealed interface CommandEffect {
     record Transfer(RespCommand args, int fromSlot, int toSlot) implements CrossSlot {
 
         public Transfer {
-            int minArgs = args.argEquals(0, "SMOVE") ? 4 : args.argEquals(0, "LMOVE") ? 5 : 3;
+            int minListArgs = args.argEquals(0, "LMOVE") ? 5 : 3;
+            int minArgs = args.argEquals(0, "SMOVE") ? 4 : minListArgs;
             if (args.argCount() < minArgs) {
                 throw new IndexOutOfBoundsException(
                         "Expected " + Plural.of(minArgs, "argument") + ", including the command name");

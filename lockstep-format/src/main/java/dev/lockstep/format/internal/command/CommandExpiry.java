@@ -27,7 +27,7 @@ public final class CommandExpiry {
     /** The same command with another time; the same object if it sets none. */
     public static RespCommand mapExpiry(ReplicatedCommand command, RespCommand args, LongUnaryOperator mapper) {
         int index = expiryIndex(command, args);
-        return index < 0 ? args : args.withArg(index, ascii(Long.toString(mapper.applyAsLong(args.number(index)))));
+        return index < 0 ? args : args.withArg(index, ascii(mapper.applyAsLong(args.number(index))));
     }
 
     /** Whether the command gives the expiry time of one key to another, as RENAME, COPY and MOVE do. */
@@ -47,7 +47,8 @@ public final class CommandExpiry {
         int[] keyIndexes = command.keyPositions().indexesOrEmpty(args);
         int otherDatabase = EffectDecision.destinationDatabaseOf(command, args);
         List<DatabaseKey> keys = new ArrayList<>(1);
-        for (int i = isTransferredBy(command) && keyIndexes.length > 1 ? 1 : 0; i < keyIndexes.length; i++) {
+        boolean firstKeyIsOrigin = isTransferredBy(command) && keyIndexes.length > 1;
+        for (int i = firstKeyIsOrigin ? 1 : 0; i < keyIndexes.length; i++) {
             keys.add(DatabaseKey.of(otherDatabase < 0 ? database : otherDatabase, args.bytes(keyIndexes[i])));
         }
         return Collections.unmodifiableList(keys);
@@ -68,7 +69,7 @@ public final class CommandExpiry {
             case RESTORE -> args.number(2) == 0 ? -1 : 2;
             case SET -> indexAfterPxat(args, 3);
             case HSETEX -> indexAfterPxat(args, 2);
-            case MSETEX -> indexAfterPxat(args, Math.toIntExact(2 + 2 * args.number(1)));
+            case MSETEX -> indexAfterPxat(args, CanonicalForm.indexOfMsetexOptions(args));
             default -> -1;
         };
     }

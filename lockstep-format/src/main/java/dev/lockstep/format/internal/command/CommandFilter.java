@@ -17,38 +17,29 @@ public final class CommandFilter {
     /* The target lacks the value of an excluded key. So a write to such a key is dropped. A value computed from it is unknown,
      * unless the command itself contains it. The copy then stops before the command, rather than guess. */
 
-    /**
-     * The filtered command.
-     *
-     * @param args null if the command is dropped or refused
-     * @param mayExistAlready whether the added element may exist already, as it may for the original command
-     * @param refusalReason why the command cannot be applied; null if it can
-     * @param needsRecopy whether the command must not be sent, and its selected keys are copied again from the source instead
-     */
-    public record Result(
-            @Nullable RespCommand args,
-            boolean mayExistAlready,
-            @Nullable String refusalReason,
-            boolean needsRecopy) {
-
-        private static Result of(RespCommand args) {
-            return new Result(args, false, null, false);
-        }
-
-        private static Result addIfAbsent(RespCommand args) {
-            return new Result(args, true, null, false);
-        }
-
-        private static Result recopy(RespCommand args) {
-            return new Result(args, false, null, true);
-        }
-
-        private static Result refused(String reason) {
-            return new Result(null, false, reason, false);
+    /** What becomes of a command. */
+    public sealed interface Result {
+        /** What is left of the command; null if it is dropped or refused. */
+        default @Nullable RespCommand args() {
+            return null;
         }
     }
 
-    private static final Result DROPPED = new Result(null, false, null, false);
+    /** @param mayExistAlready whether the added element may exist already, as it may for the original command */
+    public record Send(RespCommand args, boolean mayExistAlready) implements Result {
+        Send(RespCommand args) {
+            this(args, false);
+        }
+    }
+
+    /** The command must not be sent. Its selected keys are copied again from the source instead. */
+    public record Recopy(RespCommand args) implements Result {}
+
+    public record Refused(String reason) implements Result {}
+
+    public record Dropped() implements Result {}
+
+    private static final Result DROPPED = new Dropped();
 
     private CommandFilter() {}
 
@@ -58,15 +49,14 @@ public final class CommandFilter {
         if (command == null && !selection.hasDatabase(database)) {
             return DROPPED;
         }
-        // replicatedAs() is set for commands that should never be in a stream, such as SPOP. A later step refuses
-        // them.
+        // A later step refuses the commands that should never be in a stream, such as SPOP.
         if (selection.isAll() || command == null || command.replicatedAs() != null) {
-            return Result.of(args);
+            return new Send(args);
         }
         try {
             return filterKnown(command, args, database, selection);
         } catch (IndexOutOfBoundsException | IllegalArgumentException | ArithmeticException e) {
-            return Result.refused(command.commandName() + " has unexpected arguments (argc=" + args.argCount()
+            return new Refused(command.commandName() + " has unexpected arguments (argc=" + args.argCount()
                     + "), so Lockstep cannot determine which of its keys to copy. The source may be newer than this"
                     + " version of Lockstep supports");
         }
@@ -79,7 +69,7 @@ public final class CommandFilter {
         }
         int[] keyIndexes = command.keyPositions().indexesIn(args);
         if (keyIndexes.length == 0) {
-            return Result.of(args); // a flush removes only the selected keys anyway
+            return new Send(args); // a flush removes only the selected keys anyway
         }
         IntPredicate isSelected = keyIndex -> selection.selects(database, args, keyIndex);
         // The rule says how the command's keys relate: INDEPENDENT as in MSET, RELOCATED as in RENAME, DUPLICATED as
@@ -90,11 +80,8 @@ public final class CommandFilter {
                         ? filterMove(args, database, selection)
                         : filterAllOrNone(command, args, keyIndexes, isSelected);
             case INDEPENDENT -> filterIndependentKeys(command, args, keyIndexes, isSelected);
-            case RELOCATED -> {
-                Result deletion = Result.of(deleteCommand(args, keyIndexes[0]));
-                yield filterTwoKeys(
-                        command, args, isSelected.test(keyIndexes[0]), isSelected.test(keyIndexes[1]), deletion, null);
-            }
+            case RELOCATED ->
+                filterRelocation(command, args, isSelected.test(keyIndexes[0]), isSelected.test(keyIndexes[1]));
             case DUPLICATED -> {
                 int destinationDatabase = EffectDecision.destinationDatabaseOf(command, args);
                 boolean destinationSelected = selection.selects(
@@ -121,7 +108,7 @@ public final class CommandFilter {
             Result ifOnlyOrigin,
             @Nullable Result ifOnlyDestination) {
         if (originSelected == destinationSelected) {
-            return originSelected ? Result.of(args) : DROPPED;
+            return originSelected ? new Send(args) : DROPPED;
         }
         if (originSelected) {
             return ifOnlyOrigin;
@@ -132,7 +119,7 @@ public final class CommandFilter {
     private static Result filterTransfer(
             ReplicatedCommand command, RespCommand args, boolean originSelected, boolean destinationSelected) {
         if (command.movesSeveralElements()) {
-            Result recopy = Result.recopy(args);
+            Result recopy = new Recopy(args);
             return filterTwoKeys(command, args, originSelected, destinationSelected, recopy, recopy);
         }
         // Used only to build the add and remove commands, so the slots do not matter. The element is null for a list,
@@ -144,24 +131,21 @@ public final class CommandFilter {
                 args,
                 originSelected,
                 destinationSelected,
-                Result.of(transfer.removeCommand()),
-                element == null ? null : Result.addIfAbsent(transfer.addCommand(element)));
+                new Send(transfer.removeCommand()),
+                element == null ? null : new Send(transfer.addCommand(element), /* mayExistAlready= */ true));
     }
 
     private static Result filterMove(RespCommand args, int database, KeySelection selection) {
-        Result deletion = Result.of(deleteCommand(args, 1));
         boolean destinationSelected = selection.selects(Math.toIntExact(args.number(2)), args, 1);
-        return filterTwoKeys(
-                ReplicatedCommand.MOVE,
-                args,
-                selection.selects(database, args, 1),
-                destinationSelected,
-                deletion,
-                null);
+        return filterRelocation(
+                ReplicatedCommand.MOVE, args, selection.selects(database, args, 1), destinationSelected);
     }
 
-    private static RespCommand deleteCommand(RespCommand args, int keyIndex) {
-        return RespCommand.of(ascii("DEL"), args.bytes(keyIndex));
+    /** A RENAME or MOVE to a key that is not selected only deletes its origin, which is the first argument. */
+    private static Result filterRelocation(
+            ReplicatedCommand command, RespCommand args, boolean originSelected, boolean destinationSelected) {
+        Result deletion = new Send(RespCommand.of(ascii("DEL"), args.bytes(1)));
+        return filterTwoKeys(command, args, originSelected, destinationSelected, deletion, null);
     }
 
     private static Result filterAllOrNone(
@@ -170,7 +154,7 @@ public final class CommandFilter {
         if (selected.isEmpty()) {
             return DROPPED;
         }
-        return selected.size() == keyIndexes.length ? Result.of(args) : refuseMissingInput(command, args);
+        return selected.size() == keyIndexes.length ? new Send(args) : refuseMissingInput(command, args);
     }
 
     /** Keeps some of the independent keys of a command such as DEL or MSET. */
@@ -180,7 +164,7 @@ public final class CommandFilter {
         if (selected.isEmpty()) {
             return DROPPED;
         }
-        return Result.of(
+        return new Send(
                 selected.size() == keyIndexes.length ? args : MultiKeySubset.of(command, args, keyIndexes, selected));
     }
 
@@ -208,13 +192,13 @@ public final class CommandFilter {
                 && EffectDecision.readsUnnamedKeys(args);
         return mayReadExcludedKeys || selectedIndexes(keyIndexes, isSelected).size() < keyIndexes.length
                 ? refuseMissingInput(command, args)
-                : Result.of(args);
+                : new Send(args);
     }
 
     private static Result refuseMissingInput(ReplicatedCommand command, RespCommand args) {
         int[] written = command.writtenKeyIndexes(args);
         byte[] key = args.bytes(written[written.length - 1]);
-        return Result.refused(command.commandName() + " computes the key '" + KeyText.abbreviate(key)
+        return new Refused(command.commandName() + " computes the key '" + KeyText.abbreviate(key)
                 + "' from keys that are excluded. Adjust --include and --exclude to cover all of these"
                 + " keys, or none of them");
     }
@@ -227,9 +211,9 @@ public final class CommandFilter {
             return DROPPED;
         }
         if (first == second || (whole && selection.hasDatabase(first) && selection.hasDatabase(second))) {
-            return Result.of(args);
+            return new Send(args);
         }
-        return Result.refused("SWAPDB swaps databases " + first + " and " + second
+        return new Refused("SWAPDB swaps databases " + first + " and " + second
                 + ", but not all of their keys are copied. Copy both databases completely, or neither");
     }
 }

@@ -241,7 +241,9 @@ public final class CommandStream implements UnitSource {
             }
             if (buffer[end] == '\n') {
                 readIndex = end + 1;
-                commandsStart = inTransaction ? commandsStart : readIndex;
+                if (!inTransaction) {
+                    commandsStart = readIndex;
+                }
                 return;
             }
         }

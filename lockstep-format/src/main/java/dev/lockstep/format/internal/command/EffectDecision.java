@@ -87,9 +87,9 @@ public final class EffectDecision {
                                     : ""));
         }
         return switch (command) {
-            case PING, REPLCONF, OPINFO, SCRIPT_LOAD, SCRIPT_FLUSH, CLUSTER_SETSLOT -> new CommandEffect.NoOp();
+            case PING, REPLCONF, OPINFO, SCRIPT_LOAD, SCRIPT_FLUSH, CLUSTER_SETSLOT, PUBLISH, SPUBLISH ->
+                new CommandEffect.NoOp();
             case SELECT, MULTI, EXEC -> new CommandEffect.Framing(args);
-            case PUBLISH, SPUBLISH -> new CommandEffect.NoOp();
             case FLUSHALL -> new CommandEffect.Flush(args, true);
             case FLUSHDB -> new CommandEffect.Flush(args, false);
             case SFLUSH, TRIMSLOTS -> new CommandEffect.FlushSlots(slotRanges(args));
@@ -196,7 +196,9 @@ public final class EffectDecision {
             case COPY -> {
                 int database = -1;
                 for (int i = 3; i + 1 < canonical.argCount(); i++) {
-                    database = canonical.argEquals(i, "DB") ? Math.toIntExact(canonical.number(i + 1)) : database;
+                    if (canonical.argEquals(i, "DB")) {
+                        database = Math.toIntExact(canonical.number(i + 1));
+                    }
                 }
                 yield database;
             }
@@ -209,9 +211,7 @@ public final class EffectDecision {
         for (int i = 2; i < sort.argCount(); i++) {
             if (sort.argEquals(i, "LIMIT")) {
                 i += 2;
-            } else if (sort.argEquals(i, "STORE")) {
-                i++;
-            } else if (sort.argEquals(i, "GET") && sort.argEquals(i + 1, "#")) {
+            } else if (sort.argEquals(i, "STORE") || (sort.argEquals(i, "GET") && sort.argEquals(i + 1, "#"))) {
                 i++;
             } else if (sort.argEquals(i, "GET")
                     || (sort.argEquals(i, "BY") && sort.text(++i).indexOf('*') >= 0)) {

@@ -15,7 +15,7 @@ final class ElementCommandNormalizer {
      * @param listKeyword FIELDS or MEMBERS
      */
     static RespCommand normalizeSet(RespCommand args, String listKeyword, int argsPerElement, long executedAtMillis) {
-        int canonicalListStart = args.argEquals(2, "KEEPTTL") ? 3 : args.argEquals(2, "PXAT") ? 4 : 2;
+        int canonicalListStart = indexOfCanonicalList(args);
         if (args.argEquals(canonicalListStart, listKeyword)
                 && listEnd(args, canonicalListStart, argsPerElement) == args.argCount()) {
             return args;
@@ -49,10 +49,7 @@ final class ElementCommandNormalizer {
 
     /** Rewrites an HPEXPIREAT or SPEXPIREAT as {@code name key time [condition] listKeyword count …}. */
     static RespCommand normalizeExpire(RespCommand args, String listKeyword) {
-        int listStart = 3;
-        while (!args.argEquals(listStart, listKeyword)) {
-            listStart++;
-        }
+        int listStart = args.indexOfKeyword(3, listKeyword);
         int end = listEnd(args, listStart, 1);
         return end == args.argCount()
                 ? args
@@ -61,6 +58,14 @@ final class ElementCommandNormalizer {
                         .addRemaining(args, end)
                         .addRange(args, listStart, end)
                         .build();
+    }
+
+    /** The index of the list's keyword in {@code name key [PXAT time | KEEPTTL] listKeyword count …}. */
+    static int indexOfCanonicalList(RespCommand args) {
+        if (args.argEquals(2, "PXAT")) {
+            return 4;
+        }
+        return args.argEquals(2, "KEEPTTL") ? 3 : 2;
     }
 
     /** The argument index just after the list. */

@@ -11,10 +11,10 @@ import dev.lockstep.format.internal.key.Staging;
 import dev.lockstep.topology.internal.KeySlot;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collections;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -47,12 +47,10 @@ public record KeySelection(
         @Nullable BitSet assignedSlots) {
 
     public static final KeySelection ALL = new KeySelection(Set.of(), KeyFilter.ALL);
-    private static final List<Glob> MATCH_ALL = List.of(new Glob("*"));
 
     // Placeholders to which a mapping sends the databases and keys that are not selected.
     private static final int UNSELECTED_DATABASE = Integer.MAX_VALUE;
-    private static final byte[] UNSELECTED_NAME =
-            (MetadataKeys.PREFIX + "left-out").getBytes(StandardCharsets.US_ASCII);
+    private static final byte[] UNSELECTED_NAME = Resp.ascii(MetadataKeys.PREFIX + "left-out");
 
     public KeySelection {
         databases = Set.copyOf(databases);
@@ -152,8 +150,6 @@ public record KeySelection(
      * skips metadata keys found in its source, whose names another copy may use.
      */
     private boolean matchesPatterns(byte[] key) {
-        // If a load builds a key under a temporary name, matchesFinalName tests the name that the key will finally
-        // have.
         return (metadataKeys.isNamed() && !filter.isAll()) ? filter.selectsUserKey(key) : filter.matchesFinalName(key);
     }
 
@@ -281,8 +277,8 @@ public record KeySelection(
         if (!databases.isEmpty() && !other.databases.isEmpty() && Collections.disjoint(databases, other.databases)) {
             return false;
         }
-        for (Glob pattern : filter.include().isEmpty() ? MATCH_ALL : filter.include()) {
-            for (Glob otherPattern : other.filter.include().isEmpty() ? MATCH_ALL : other.filter.include()) {
+        for (Glob pattern : filter.effectiveIncludes()) {
+            for (Glob otherPattern : other.filter.effectiveIncludes()) {
                 if (pattern.mayOverlap(otherPattern)
                         && !isExcludedBy(pattern, other)
                         && !isExcludedBy(otherPattern, this)) {
@@ -325,6 +321,7 @@ public record KeySelection(
         for (String part : text.split(" ", -1)) {
             String[] nameAndValues = part.split("=", 2);
             for (String value : nameAndValues.length == 2 ? nameAndValues[1].split(",", -1) : new String[0]) {
+                String[] fromTo = value.split("=", -1);
                 switch (nameAndValues[0]) {
                     case "databases" -> {
                         if (!value.equals("all")) {
@@ -334,9 +331,8 @@ public record KeySelection(
                     case "include" -> include.add(decodePattern(value));
                     case "exclude" -> exclude.add(decodePattern(value));
                     case "map-database" ->
-                        mapping = mapping.withDatabase(
-                                Integer.parseInt(value.split("=", -1)[0]), Integer.parseInt(value.split("=", -1)[1]));
-                    case "map-prefix" -> mapping = mapping.withPrefix(value.split("=", -1)[0], value.split("=", -1)[1]);
+                        mapping = mapping.withDatabase(Integer.parseInt(fromTo[0]), Integer.parseInt(fromTo[1]));
+                    case "map-prefix" -> mapping = mapping.withPrefix(fromTo[0], fromTo[1]);
                     default -> throw new IllegalArgumentException("Invalid key selection '" + text + "'");
                 }
             }
@@ -361,15 +357,12 @@ public record KeySelection(
     /** The serialized form that is stored in the target to detect a changed selection. Also shown in messages. */
     @Override
     public String toString() {
-        return isAllIgnoringSlots()
-                ? "everything"
-                : ("databases="
-                        + (databases.isEmpty()
-                                ? "all"
-                                : new TreeSet<>(databases)
-                                        .stream().map(String::valueOf).collect(Collectors.joining(",")))
-                        + formatPatterns(" include=", filter.include())
-                        + formatPatterns(" exclude=", filter.exclude()) + mapping);
+        if (isAllIgnoringSlots()) {
+            return "everything";
+        }
+        String numbers = databases.stream().sorted().map(String::valueOf).collect(Collectors.joining(","));
+        return "databases=" + (databases.isEmpty() ? "all" : numbers) + formatPatterns(" include=", filter.include())
+                + formatPatterns(" exclude=", filter.exclude()) + mapping;
     }
 
     private static String formatPatterns(String name, List<Glob> patterns) {
@@ -387,9 +380,9 @@ public record KeySelection(
         StringBuilder text = new StringBuilder();
         for (byte b : pattern.bytes()) {
             if (b > ' ' && b < 0x7f && ",%'\"".indexOf(b) < 0) {
-                text.append(new String(new byte[] {b}, StandardCharsets.US_ASCII));
+                text.append((char) b);
             } else {
-                text.append(String.format("%%%02x", b & 0xff));
+                text.append('%').append(HexFormat.of().toHexDigits(b));
             }
         }
         return text.toString();

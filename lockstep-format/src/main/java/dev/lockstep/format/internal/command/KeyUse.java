@@ -18,8 +18,8 @@ public enum KeyUse {
      */
     public static KeyUse of(ReplicatedCommand command, RespCommand args, int[] keyIndexes, int keyIndex) {
         return switch (command) {
-            case SET -> hasKeepTtl(args, 3) ? MODIFY : REPLACE;
-            case MSETEX -> hasKeepTtl(args, 2 + 2 * keyIndexes.length) ? MODIFY : REPLACE;
+            case SET -> args.hasKeyword(3, "KEEPTTL") ? MODIFY : REPLACE;
+            case MSETEX -> args.hasKeyword(2 + 2 * keyIndexes.length, "KEEPTTL") ? MODIFY : REPLACE;
             case MSET, DEL, UNLINK, RESTORE -> REPLACE;
             case PEXPIREAT, PERSIST -> RENEW;
             case MOVE -> READ;
@@ -36,14 +36,5 @@ public enum KeyUse {
                     case ONE_SLOT, INDEPENDENT -> MODIFY;
                 };
         };
-    }
-
-    private static boolean hasKeepTtl(RespCommand args, int firstOption) {
-        for (int i = firstOption; i < args.argCount(); i++) {
-            if (args.argEquals(i, "KEEPTTL")) {
-                return true;
-            }
-        }
-        return false;
     }
 }

@@ -33,11 +33,13 @@ public final class OpenImports {
             add(event.migration());
             return null;
         }
-        SlotImport ended =
-                event.startsOrEndsImport() ? byName.remove(event.migration().name()) : null;
+        if (!event.startsOrEndsImport()) {
+            return null;
+        }
+        SlotImport ended = byName.remove(event.migration().name());
         if (ended != null) {
             slots.andNot(ended.slotSet());
-        } else if (event.startsOrEndsImport() && databaseHasChanged) {
+        } else if (databaseHasChanged) {
             throw mixedDatabases(); // the import began before this stream
         }
         return ended;

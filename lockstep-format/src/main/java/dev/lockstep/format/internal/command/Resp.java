@@ -12,7 +12,11 @@ public final class Resp {
         return text.getBytes(StandardCharsets.US_ASCII);
     }
 
-    /** Writes a header line such as {@code $5} or {@code *3}. */
+    public static byte[] ascii(long number) {
+        return ascii(Long.toString(number));
+    }
+
+    /** Writes a header line such as {@code $5} or {@code *3}. The number must not be negative. */
     public static void writeHeader(ByteBuf out, char typeByte, long number) {
         out.writeByte(typeByte);
         writeDecimal(out, number);
@@ -29,23 +33,12 @@ public final class Resp {
         writeBulk(out, value, 0, value.length);
     }
 
-    /** One bulk string that holds a number. */
-    public static void writeBulk(ByteBuf out, long number) {
-        writeHeader(out, '$', digitCount(number));
-        writeDecimal(out, number);
-        writeCrlf(out);
-    }
-
     public static void writeCrlf(ByteBuf out) {
         out.writeByte('\r');
         out.writeByte('\n');
     }
 
     private static void writeDecimal(ByteBuf out, long number) {
-        if (number < 0) {
-            out.writeCharSequence(Long.toString(number), StandardCharsets.US_ASCII);
-            return;
-        }
         long power = 1;
         for (long rest = number / 10; rest > 0; rest /= 10) {
             power *= 10;
@@ -56,9 +49,6 @@ public final class Resp {
     }
 
     static int digitCount(long number) {
-        if (number < 0) {
-            return Long.toString(number).length();
-        }
         int digits = 1;
         for (long power = 10; digits < 19 && number >= power; power *= 10) {
             digits++;

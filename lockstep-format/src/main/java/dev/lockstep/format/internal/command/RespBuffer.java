@@ -32,7 +32,7 @@ public final class RespBuffer {
         return length;
     }
 
-    /** As {@link Resp#writeHeader}, for a number that is not negative. */
+    /** As {@link Resp#writeHeader}. */
     public void writeHeader(char typeByte, long number) {
         ensureWritable(MAX_HEADER_BYTES);
         length = putHeader(length, typeByte, number);

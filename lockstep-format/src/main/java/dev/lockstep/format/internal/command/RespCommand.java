@@ -1,5 +1,7 @@
 package dev.lockstep.format.internal.command;
 
+import static dev.lockstep.format.internal.command.Resp.ascii;
+
 import dev.lockstep.topology.internal.KeySlot;
 import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
@@ -10,6 +12,9 @@ import org.jspecify.annotations.Nullable;
 
 /** A Redis command as raw bytes. Argument 0 is the command name. Immutable as long as the backing array is not modified. */
 public final class RespCommand {
+
+    public static final RespCommand MULTI = of("MULTI");
+    public static final RespCommand EXEC = of("EXEC");
 
     private final byte[] data;
     /** Start and length of each argument, in pairs. */
@@ -65,6 +70,12 @@ public final class RespCommand {
 
     public static RespCommand select(int database) {
         return of("SELECT", Integer.toString(database));
+    }
+
+    /** A RESTORE that replaces the key. The time is in milliseconds since 1970; 0 or less if the key does not expire. */
+    public static RespCommand restore(byte[] key, long expireAtMillis, byte[] payload) {
+        byte[] time = ascii(Math.max(0, expireAtMillis));
+        return of(ascii("RESTORE"), key, time, payload, ascii("REPLACE"), ascii("ABSTTL"));
     }
 
     /** The number of arguments, including the name. */
@@ -129,6 +140,25 @@ public final class RespCommand {
             }
         }
         return true;
+    }
+
+    /** Whether an argument from this index on is the keyword. */
+    boolean hasKeyword(int from, String upperCase) {
+        for (int i = from; i < argCount(); i++) {
+            if (argEquals(i, upperCase)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** @throws IndexOutOfBoundsException if no argument from this index on is the keyword */
+    int indexOfKeyword(int from, String upperCase) {
+        int index = from;
+        while (!argEquals(index, upperCase)) {
+            index++;
+        }
+        return index;
     }
 
     /** @throws NumberFormatException if the argument is not an integer */

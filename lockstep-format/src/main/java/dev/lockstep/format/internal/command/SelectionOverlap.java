@@ -31,14 +31,11 @@ public final class SelectionOverlap {
                 byte[] mySourcePrefix = sourcePrefixFor(targetPrefix, myPrefix, mine);
                 byte[] theirSourcePrefix = sourcePrefixFor(targetPrefix, theirPrefix, theirs);
                 if (mySourcePrefix != null && theirSourcePrefix != null) {
-                    return "the key "
-                            + example(
-                                    mySourcePrefix,
-                                    mine.sourceDatabases(database).get(0)) + " from this source and the key "
-                            + example(
-                                    theirSourcePrefix,
-                                    theirs.sourceDatabases(database).get(0))
-                            + " from the other source would both become " + example(targetPrefix, database);
+                    int myDatabase = mine.sourceDatabases(database).get(0);
+                    int theirDatabase = theirs.sourceDatabases(database).get(0);
+                    return "the key " + example(mySourcePrefix, myDatabase) + " from this source and the key "
+                            + example(theirSourcePrefix, theirDatabase) + " from the other source would both become "
+                            + example(targetPrefix, database);
                 }
             }
         }
@@ -73,9 +70,8 @@ public final class SelectionOverlap {
      * example, the pattern {@code user:*} and a mapping of {@code user:old:} yield {@code user:} and {@code user:old:}.
      */
     private static List<byte[]> sourceKeyPrefixes(KeySelection selection) {
-        List<Glob> patterns = selection.filter().include();
         List<byte[]> prefixes = new ArrayList<>();
-        for (Glob pattern : patterns.isEmpty() ? List.of(new Glob("*")) : patterns) {
+        for (Glob pattern : selection.filter().effectiveIncludes()) {
             byte[] prefix = pattern.literalPrefix();
             prefixes.add(prefix);
             prefixes.addAll(selection.mapping().longerPrefixes(prefix));

@@ -34,6 +34,7 @@ public record SlotMigrationEvent(Kind kind, SlotImport migration) {
     }
 
     private static final int TASK_INDEX = 4;
+    private static final int DIRECTION_FIELD = 3;
     private static final int STATE_FIELD = 4;
 
     /** Returns null if the command is no marker. */
@@ -46,18 +47,14 @@ public record SlotMigrationEvent(Kind kind, SlotImport migration) {
         }
         try {
             if (args.argEquals(2, "ESTABLISH")) {
-                return new SlotMigrationEvent(
-                        Kind.IMPORT_STARTED,
-                        new SlotImport(
-                                args.text(valueIndex(args, "NAME")),
-                                args.text(valueIndex(args, "SOURCE")),
-                                parseRanges(args)));
+                String name = args.text(valueIndex(args, "NAME"));
+                String sourceId = args.text(valueIndex(args, "SOURCE"));
+                return new SlotMigrationEvent(Kind.IMPORT_STARTED, new SlotImport(name, sourceId, parseRanges(args)));
             }
             if (args.argEquals(2, "FINISH")) {
-                Kind kind = args.argEquals(valueIndex(args, "STATE"), "SUCCESS")
-                        ? Kind.IMPORT_SUCCEEDED
-                        : Kind.IMPORT_FAILED;
-                return named(kind, args.text(valueIndex(args, "NAME")));
+                boolean succeeded = args.argEquals(valueIndex(args, "STATE"), "SUCCESS");
+                return named(
+                        succeeded ? Kind.IMPORT_SUCCEEDED : Kind.IMPORT_FAILED, args.text(valueIndex(args, "NAME")));
             }
             return args.argEquals(2, "CONF") && args.argEquals(3, "ASM-TASK")
                     ? parseTask(args.text(TASK_INDEX))
@@ -91,7 +88,7 @@ public record SlotMigrationEvent(Kind kind, SlotImport migration) {
 
     private static SlotMigrationEvent parseTask(String task) {
         String[] parts = task.split(":", -1);
-        boolean isImport = parts[3].equals("import");
+        boolean isImport = parts[DIRECTION_FIELD].equals("import");
         Kind kind = switch (parts[STATE_FIELD]) {
             case "completed" -> isImport ? Kind.IMPORT_SUCCEEDED : Kind.EXPORT_SUCCEEDED;
             case "failed", "canceled" -> isImport ? Kind.IMPORT_FAILED : Kind.EXPORT_FAILED;

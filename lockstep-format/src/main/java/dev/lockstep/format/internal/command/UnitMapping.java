@@ -80,8 +80,7 @@ public final class UnitMapping {
             if (command == ReplicatedCommand.MOVE && mappedDestination == selection.databaseAtTarget(database)) {
                 return NO_OP;
             }
-            mapped[command == ReplicatedCommand.MOVE ? 2 : indexOfDbValue(args)] =
-                    ascii(Integer.toString(mappedDestination));
+            mapped[command == ReplicatedCommand.MOVE ? 2 : indexOfDbValue(args)] = ascii(mappedDestination);
         }
         if (command == ReplicatedCommand.SORT
                 && selection.selectsSourceKey(

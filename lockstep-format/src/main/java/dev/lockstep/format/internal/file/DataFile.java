@@ -227,7 +227,7 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
         }
         if (best == null) {
             if (cursors.size() == MAX_CURSORS) {
-                cursors.remove(0).gzip.close();
+                cursors.removeFirst().gzip.close();
             }
             best = new Cursor();
             cursors.add(best);
@@ -238,7 +238,7 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
     /** Frees the memory of the gzip cursors. The file can still be read. */
     public synchronized void freeCursors() throws IOException {
         while (!cursors.isEmpty()) {
-            cursors.remove(0).gzip.close();
+            cursors.removeFirst().gzip.close();
         }
     }
 

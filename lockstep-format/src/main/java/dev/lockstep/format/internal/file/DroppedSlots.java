@@ -49,7 +49,7 @@ public final class DroppedSlots {
     }
 
     public boolean dropsSnapshotKey(RdbString key) {
-        return drops(KeySlot.of(key.data(), key.from(), key.length()), 0);
+        return drops(key.slot(), 0);
     }
 
     public boolean dropsCommand(RespCommand args, long number) {

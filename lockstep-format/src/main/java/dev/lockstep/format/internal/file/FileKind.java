@@ -3,6 +3,7 @@ package dev.lockstep.format.internal.file;
 import dev.lockstep.format.internal.failure.OperatorNeededException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.Map;
 
 /** Detects from its magic bytes whether a file is an RDB snapshot, an AOF file, or an unsupported format. */
@@ -34,21 +35,28 @@ final class FileKind {
         if (head.startsWith("REDIS") || head.startsWith("VALKEY")) {
             return true;
         }
-        boolean hasRdbExtension = String.valueOf(file.path()).matches("(?is).*\\.rdb(\\.gz)?");
         if (head.startsWith("*") || head.startsWith("#") || (!standalone && !head.startsWith("VCS"))) {
             // A listed .rdb file counts as a (damaged) snapshot even without the magic bytes. Otherwise a file
             // truncated to zero bytes would pass as an empty AOF file.
-            return !standalone && hasRdbExtension;
+            return !standalone && hasRdbExtension(file.path());
         }
-        String problem = ERRORS_BY_MAGIC.entrySet().stream()
-                .filter(entry -> head.startsWith(entry.getKey()))
-                .map(Map.Entry::getValue)
-                .findFirst()
-                .orElse(
-                        head.startsWith("ustar", TAR_MAGIC_OFFSET)
-                                ? "is a tar archive" + UNPACK_HINT
-                                : (head.isEmpty() ? "is empty" : "is not an RDB or AOF file")
-                                        + "; expected it to start with REDIS, VALKEY or a command. Check the path");
-        throw new OperatorNeededException(file.path() + " " + problem);
+        throw new OperatorNeededException(file.path() + " " + describeOtherFormat(head));
+    }
+
+    static boolean hasRdbExtension(Path file) {
+        return file.toString().matches("(?is).*\\.rdb(\\.gz)?");
+    }
+
+    private static String describeOtherFormat(String head) {
+        for (Map.Entry<String, String> error : ERRORS_BY_MAGIC.entrySet()) {
+            if (head.startsWith(error.getKey())) {
+                return error.getValue();
+            }
+        }
+        if (head.startsWith("ustar", TAR_MAGIC_OFFSET)) {
+            return "is a tar archive" + UNPACK_HINT;
+        }
+        return (head.isEmpty() ? "is empty" : "is not an RDB or AOF file")
+                + "; expected it to start with REDIS, VALKEY or a command. Check the path";
     }
 }

@@ -47,11 +47,8 @@ public final class FileSearch {
             }
             return servers;
         } catch (IOException e) {
-            throw DataFile.unreadable(
-                    e instanceof FileSystemException fileError && fileError.getFile() != null
-                            ? Path.of(fileError.getFile())
-                            : path,
-                    e);
+            String file = e instanceof FileSystemException fileError ? fileError.getFile() : null;
+            throw DataFile.unreadable(file == null ? path : Path.of(file), e);
         }
     }
 
@@ -86,7 +83,9 @@ public final class FileSearch {
                     aofSources.addAll(filesWithSuffix(list(subfolder), ".manifest"));
                 }
             }
-            aofSources.addAll(aofSources.isEmpty() ? legacyAofFiles : List.of());
+            if (aofSources.isEmpty()) {
+                aofSources.addAll(legacyAofFiles);
+            }
         }
         if (!aofSources.isEmpty() && !snapshots.isEmpty()) {
             warnings.accept(snapshots.get(0) + " is ignored, because " + aofSources.get(0)

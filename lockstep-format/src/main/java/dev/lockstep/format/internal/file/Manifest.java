@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -59,12 +60,13 @@ public record Manifest(List<Entry> entries) {
             if (file.matches("(?s).*[/\\\\\\x00].*|\\.\\.?")) {
                 throw invalidLine(path, lineNumber, "contains a path; expected a file name in the same directory");
             }
-            if (files.contains(file) || (type.equals("b") && !entries.isEmpty() && entries.get(0).isBase)) {
+            boolean isBase = type.equals("b");
+            if (files.contains(file) || (isBase && !entries.isEmpty() && entries.get(0).isBase)) {
                 throw invalidLine(path, lineNumber, "lists a file twice, or a second base file");
             }
             if (!type.equals("h")) { // history files have been replaced by an AOF rewrite
                 files.add(file);
-                entries.add(type.equals("b") ? 0 : entries.size(), new Entry(file, type.equals("b"), attributes));
+                entries.add(isBase ? 0 : entries.size(), new Entry(file, isBase, attributes));
             }
         }
         if (entries.isEmpty()) {
@@ -99,11 +101,15 @@ public record Manifest(List<Entry> entries) {
     /** A server writes each byte beyond ASCII as {@code \xHH}. */
     private static String unescaped(String quoted) {
         String bytes = ESCAPE.matcher(new String(quoted.getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1))
-                .replaceAll(escape -> Matcher.quoteReplacement(
-                        escape.group(1) != null
-                                ? Character.toString(Integer.parseInt(escape.group(1), 16))
-                                : escape.group(2).equals("t") ? "\t" : escape.group(2)));
+                .replaceAll(escape -> Matcher.quoteReplacement(characterOf(escape)));
         return new String(bytes.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
+    }
+
+    private static String characterOf(MatchResult escape) {
+        if (escape.group(1) != null) {
+            return Character.toString(Integer.parseInt(escape.group(1), 16));
+        }
+        return escape.group(2).equals("t") ? "\t" : escape.group(2);
     }
 
     private static OperatorNeededException invalidLine(Path path, int line, String problem) {

@@ -14,13 +14,21 @@ final class NodesJson {
 
     private static final int MAX_FILE_BYTES = 4 << 20;
 
-    /**
-     * Matches a primary, whose fields always have this order. Groups: 1 node ID (which is part of its snapshot's file name), 2 host, 3
-     * port, 4 slot count.
-     */
+    /** Matches a {@link Primary}, whose fields always have this order. */
     private static final Pattern PRIMARY_ENTRY = Pattern.compile("\"name\":\\s*+\"(\\p{XDigit}{40})\",\\s*+"
             + "\"host\":\\s*+\"([^\"]*+)\",\\s*+\"port\":\\s*+(\\d++),\\s*+\"replicate\":\\s*+null,\\s*+"
             + "\"slots\":[^\"]*+\"slots_count\":\\s*+(\\d++)");
+
+    private record Primary(String id, String address, String slotCount) {
+        static Primary of(MatchResult entry) {
+            return new Primary(entry.group(1), entry.group(2) + ":" + entry.group(3), entry.group(4));
+        }
+
+        /** The node ID is part of its snapshot's file name. */
+        boolean owns(ServerFiles files) {
+            return files.name().toString().contains(id);
+        }
+    }
 
     private NodesJson() {}
 
@@ -28,8 +36,9 @@ final class NodesJson {
     static List<String> describeMissingShards(Path nodesFile, List<ServerFiles> servers) {
         try (DataFile file = DataFile.open(nodesFile)) {
             String text = new String(file.readBytes(0, MAX_FILE_BYTES), StandardCharsets.UTF_8);
-            return describeMissingShards(
-                    nodesFile, PRIMARY_ENTRY.matcher(text).results().toList(), servers);
+            List<Primary> primaries =
+                    PRIMARY_ENTRY.matcher(text).results().map(Primary::of).toList();
+            return describeMissingShards(nodesFile, primaries, servers);
         } catch (IOException e) {
             return List.of("Cannot check whether all shards are present, because "
                     + DataFile.unreadable(nodesFile, e).getMessage());
@@ -37,14 +46,13 @@ final class NodesJson {
     }
 
     private static List<String> describeMissingShards(
-            Path nodesFile, List<MatchResult> primaries, List<ServerFiles> servers) {
-        List<MatchResult> missing = primaries.stream()
-                .filter(node ->
-                        !node.group(4).equals("0") && servers.stream().noneMatch(files -> isSnapshotOf(node, files)))
+            Path nodesFile, List<Primary> primaries, List<ServerFiles> servers) {
+        List<Primary> missing = primaries.stream()
+                .filter(node -> !node.slotCount().equals("0") && servers.stream().noneMatch(node::owns))
                 .toList();
         // A file whose name has no node ID may be the renamed snapshot of a missing shard.
         long renamedFiles = servers.stream()
-                .filter(files -> primaries.stream().noneMatch(node -> isSnapshotOf(node, files)))
+                .filter(files -> primaries.stream().noneMatch(node -> node.owns(files)))
                 .count();
         if (missing.size() <= renamedFiles) {
             return List.of();
@@ -55,14 +63,9 @@ final class NodesJson {
                     + " shards, but the directory has files for only " + servers.size() + advice);
         }
         return missing.stream()
-                .map(node ->
-                        nodesFile + " lists the shard " + node.group(2) + ":" + node.group(3) + " with " + node.group(4)
-                                + " slots, but its snapshot is missing; expected a name that ends with " + node.group(1)
-                                + ".rdb" + advice)
+                .map(node -> nodesFile + " lists the shard " + node.address() + " with " + node.slotCount()
+                        + " slots, but its snapshot is missing; expected a name that ends with " + node.id() + ".rdb"
+                        + advice)
                 .toList();
-    }
-
-    private static boolean isSnapshotOf(MatchResult node, ServerFiles files) {
-        return files.name().toString().contains(node.group(1));
     }
 }

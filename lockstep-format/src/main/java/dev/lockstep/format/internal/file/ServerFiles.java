@@ -2,6 +2,7 @@ package dev.lockstep.format.internal.file;
 
 import dev.lockstep.format.internal.failure.OperatorNeededException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Set;
@@ -40,14 +41,11 @@ public record ServerFiles(
 
     /** @throws OperatorNeededException if the manifest cannot be read */
     static ServerFiles ofManifest(Path manifest) {
-        return new ServerFiles(
-                manifest,
-                Manifest.read(manifest).entries().stream()
-                        .map(entry -> new Part(
-                                manifest.resolveSibling(entry.file()),
-                                Part.WHOLE,
-                                entry.attributes().get("sha256")))
-                        .toList(),
-                null);
+        List<Part> parts = new ArrayList<>();
+        for (Manifest.Entry entry : Manifest.read(manifest).entries()) {
+            String sha256 = entry.attributes().get("sha256");
+            parts.add(new Part(manifest.resolveSibling(entry.file()), Part.WHOLE, sha256));
+        }
+        return new ServerFiles(manifest, List.copyOf(parts), null);
     }
 }

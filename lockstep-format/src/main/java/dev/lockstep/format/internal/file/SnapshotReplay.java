@@ -6,6 +6,7 @@ import dev.lockstep.format.internal.command.ReplicationUnit;
 import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.command.UnitSource;
 import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.rdb.ConvertedValue;
 import dev.lockstep.format.internal.rdb.LibraryPayload;
 import dev.lockstep.format.internal.rdb.RdbSplitter;
 import java.io.IOException;
@@ -27,7 +28,7 @@ final class SnapshotReplay implements UnitSource {
 
     /** The positions must be those between two items. */
     SnapshotReplay(DataFile file, long from, long to, UnitSource following) {
-        this.splitter = RdbSplitter.withCommands(file, false);
+        this.splitter = RdbSplitter.withCommands(file, /* verifiesChecksum= */ false);
         this.from = from;
         this.to = to;
         this.following = following;
@@ -74,12 +75,7 @@ final class SnapshotReplay implements UnitSource {
     private RespCommand restore() throws IOException, InterruptedException, RetryLaterException {
         splitter.requireWholeKey("");
         long expireAtMillis = splitter.expireAtMillis() < 0 ? 0 : Math.max(1, splitter.expireAtMillis());
-        return RespCommand.of(
-                ascii("RESTORE"),
-                splitter.key().copy(),
-                ascii(Long.toString(expireAtMillis)),
-                splitter.value().conversion(splitter.facts().format(), Set.of()).bytes(),
-                ascii("REPLACE"),
-                ascii("ABSTTL"));
+        ConvertedValue value = splitter.value().conversion(splitter.facts().format(), Set.of());
+        return RespCommand.restore(splitter.key().copy(), expireAtMillis, value.bytes());
     }
 }

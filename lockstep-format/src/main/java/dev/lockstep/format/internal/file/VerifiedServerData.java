@@ -73,12 +73,8 @@ public final class VerifiedServerData implements AutoCloseable {
     }
 
     private void recordDamage(ServerFiles.Part part, long position, String description) {
-        // The last argument is the number of files that follow the damaged file.
-        damage = new Damage(
-                part.path(),
-                position,
-                description,
-                server.parts().size() - 1 - server.parts().indexOf(part));
+        int laterFiles = server.parts().size() - 1 - server.parts().indexOf(part);
+        damage = new Damage(part.path(), position, description, laterFiles);
     }
 
     public ServerFiles server() {
@@ -151,8 +147,8 @@ public final class VerifiedServerData implements AutoCloseable {
 
         void run() throws IOException, InterruptedException {
             try {
-                // The second argument says whether the file stands alone, that is, is not listed in a manifest.
-                if (FileKind.isSnapshot(file, server.name().equals(part.path()))) {
+                boolean isStandalone = server.name().equals(part.path()); // no manifest lists it
+                if (FileKind.isSnapshot(file, isStandalone)) {
                     readSnapshot();
                 }
                 if (damage == null && !endsWithPadding()) {
@@ -169,7 +165,7 @@ public final class VerifiedServerData implements AutoCloseable {
         }
 
         private void readSnapshot() throws IOException, InterruptedException {
-            RdbSplitter splitter = RdbSplitter.withCommands(file, true);
+            RdbSplitter splitter = RdbSplitter.withCommands(file, /* verifiesChecksum= */ true);
             try {
                 for (RdbSplitter.Item item = null; item != RdbSplitter.Item.END; ) {
                     item = splitter.next();
@@ -218,10 +214,8 @@ public final class VerifiedServerData implements AutoCloseable {
                 return true;
             }
             // Without the .rdb extension, this may be an AOF file with an RDB preamble and a damaged first command.
-            if (next.isEmpty()
-                    || next.startsWith("*")
-                    || next.startsWith("#")
-                    || !String.valueOf(part.path()).matches("(?is).*\\.rdb(\\.gz)?")) {
+            boolean beginsCommand = next.startsWith("*") || next.startsWith("#");
+            if (next.isEmpty() || beginsCommand || !FileKind.hasRdbExtension(part.path())) {
                 return false;
             }
             warnings.add(part.path() + " has trailing data after the RDB, which ends at byte " + intactEnd

@@ -10,6 +10,8 @@ public record KeyFilter(List<Glob> include, List<Glob> exclude) {
 
     public static final KeyFilter ALL = new KeyFilter(List.of(), List.of());
 
+    private static final List<Glob> MATCH_ALL = List.of(new Glob("*"));
+
     public KeyFilter {
         include = List.copyOf(include);
         exclude = List.copyOf(exclude);
@@ -23,6 +25,11 @@ public record KeyFilter(List<Glob> include, List<Glob> exclude) {
     /** The same filter with other exclude patterns. */
     public KeyFilter excluding(String... patterns) {
         return new KeyFilter(include, Arrays.stream(patterns).map(Glob::new).toList());
+    }
+
+    /** The include patterns; {@code *} if there is none. */
+    public List<Glob> effectiveIncludes() {
+        return include.isEmpty() ? MATCH_ALL : include;
     }
 
     public boolean isAll() {

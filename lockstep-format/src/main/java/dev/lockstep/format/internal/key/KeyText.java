@@ -3,6 +3,8 @@ package dev.lockstep.format.internal.key;
 import dev.lockstep.topology.internal.KeyNames;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
+import java.nio.charset.Charset;
+import java.nio.charset.CharsetDecoder;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -21,17 +23,13 @@ public final class KeyText {
     private KeyText() {}
 
     public static String of(byte[] key) {
-        String text;
         try {
-            text = StandardCharsets.UTF_8
-                    .newDecoder()
-                    .decode(ByteBuffer.wrap(key))
-                    .toString();
+            CharsetDecoder strict = StandardCharsets.UTF_8.newDecoder();
+            String text = strict.decode(ByteBuffer.wrap(key)).toString();
+            return escaped(text, StandardCharsets.UTF_8, Character.MAX_CODE_POINT);
         } catch (CharacterCodingException notText) {
-            text = new String(key, StandardCharsets.ISO_8859_1);
-            return escaped(text, 0x7e);
+            return escaped(new String(key, StandardCharsets.ISO_8859_1), StandardCharsets.ISO_8859_1, '~');
         }
-        return escaped(text, Character.MAX_CODE_POINT);
     }
 
     /**
@@ -42,18 +40,13 @@ public final class KeyText {
         String name = beginningOf(key);
         String shown = KeyNames.shortenUnlessPlain(name);
         return shown.equals(name)
-                ? quotable(key, 0, key.length)
+                ? quotable(key)
                 : excerpt(shown.getBytes(StandardCharsets.UTF_8)) + " (SHA-1 " + fingerprint(key) + ")";
     }
 
     /** A key for a report that lists keys: whole, or if it is very long, its beginning, its length and the beginning of its SHA-1. */
     public static String forReport(byte[] key) {
         return key.length <= MAX_REPORTED_BYTES ? of(key) : excerpt(key) + " (SHA-1 " + fingerprint(key) + ")";
-    }
-
-    /** As {@link #abbreviate(byte[])}, for a key within an array. */
-    public static String abbreviate(byte[] data, int from, int length) {
-        return abbreviate(Arrays.copyOfRange(data, from, from + length));
     }
 
     /** For a key of which only the beginning is known, and so no SHA-1. */
@@ -75,44 +68,32 @@ public final class KeyText {
 
     /** Text that is no key, for use between single quotes in a message: its beginning, and its length if it was cut. */
     public static String excerpt(byte[] text) {
-        return excerpt(text, 0, text.length);
-    }
-
-    /** The same for text within an array. */
-    public static String excerpt(byte[] data, int from, int length) {
-        if (length <= MAX_SHOWN_BYTES) {
-            return quotable(data, from, from + length);
+        if (text.length <= MAX_SHOWN_BYTES) {
+            return quotable(text);
         }
-        int end = from + MAX_SHOWN_BYTES;
-        while (end > from && (data[end] & 0xc0) == 0x80) {
+        int end = MAX_SHOWN_BYTES;
+        while (end > 0 && (text[end] & 0xc0) == 0x80) {
             end--; // do not split a UTF-8 sequence
         }
-        return quotable(data, from, end > from ? end : from + MAX_SHOWN_BYTES) + "… (" + length + " bytes)";
+        return quotable(Arrays.copyOf(text, end > 0 ? end : MAX_SHOWN_BYTES)) + "… (" + text.length + " bytes)";
     }
 
-    private static String quotable(byte[] data, int from, int to) {
-        return of(Arrays.copyOfRange(data, from, to)).replace("'", "\\x27");
+    private static String quotable(byte[] text) {
+        return of(text).replace("'", "\\x27");
     }
 
-    private static String escaped(String text, int lastPrintable) {
+    private static String escaped(String text, Charset charset, int lastPrintable) {
         StringBuilder out = new StringBuilder(text.length());
         text.codePoints().forEach(codePoint -> {
             if (codePoint == '\\' || codePoint > lastPrintable || !isPrintable(codePoint)) {
-                escape(out, codePoint, lastPrintable);
+                for (byte next : Character.toString(codePoint).getBytes(charset)) {
+                    out.append("\\x").append(HexFormat.of().toHexDigits(next));
+                }
             } else {
                 out.appendCodePoint(codePoint);
             }
         });
         return out.toString();
-    }
-
-    private static void escape(StringBuilder out, int codePoint, int lastPrintable) {
-        byte[] bytes = lastPrintable < 0x80
-                ? new byte[] {(byte) codePoint}
-                : new String(Character.toChars(codePoint)).getBytes(StandardCharsets.UTF_8);
-        for (byte next : bytes) {
-            out.append(String.format("\\x%02x", next));
-        }
     }
 
     /** False for characters that move the cursor, change the writing direction or are invisible. */

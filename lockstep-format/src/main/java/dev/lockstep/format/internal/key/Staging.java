@@ -15,9 +15,8 @@ import org.jspecify.annotations.Nullable;
  * <p>A staged name consists of {@code lockstep:load:{TAG}}, the marker of a {@code Kind}, and the final name. The tag puts it into the same
  * slot as the final name.
  *
- * <p>A copy keeps its state, and the values that it is still building, in metadata keys ({@code lockstep:ck:*}) in its target. Copies and
- * loads normally skip metadata keys. Staged keys deliberately have another prefix: a copy or backup of the target needs them to replay the
- * final rename.
+ * <p>Copies and loads normally skip metadata keys ({@code lockstep:ck:*}). Staged keys deliberately have another prefix: a copy or backup
+ * of the target needs them to replay the final rename.
  *
  * @param sharded whether the target is a cluster
  * @param stagesAllKeys whether every key is staged, so that clients see no replayed command, and existing keys can stay untouched

@@ -71,13 +71,15 @@ final class BitmapBody implements PayloadBody {
         long high = Integer.toUnsignedLong(in.getInt());
         int cookie = in.getInt();
         boolean withRuns = (cookie & 0xffff) == COOKIE_WITH_RUNS;
-        // The number of containers is part of the cookie if there are runs, and otherwise follows it. -1: invalid
-        // cookie.
-        int count = withRuns ? (cookie >>> 16) + 1 : cookie == COOKIE_WITHOUT_RUNS ? in.getInt() : -1;
+        if (!withRuns && cookie != COOKIE_WITHOUT_RUNS) {
+            throw corruptBitmap();
+        }
+        // The number of containers is part of the cookie if there are runs, and otherwise follows it.
+        int count = withRuns ? (cookie >>> 16) + 1 : in.getInt();
         if (count < 0 || count > 1 << 16) {
             throw corruptBitmap();
         }
-        ByteBuffer runFlags = readBytes(in, withRuns ? (count + 7) / 8 : 0);
+        ByteBuffer runFlags = readBytes(in, withRuns ? Math.ceilDiv(count, 8) : 0);
         ByteBuffer containerHeaders = readBytes(in, 4 * count);
         // Skip the header of container offsets, if there is one.
         readBytes(in, !withRuns || count >= MIN_CONTAINERS_WITH_OFFSET_HEADER ? 4 * count : 0);
@@ -85,8 +87,8 @@ final class BitmapBody implements PayloadBody {
         for (int i = 0; i < count; i++) {
             // Each container header has two 16-bit numbers: bits 16 to 31 of its offsets, and its cardinality minus 1.
             long first = (high << 16 | containerHeaders.getChar()) * CONTAINER_BYTES;
-            decodeContainer(
-                    in, withRuns && (runFlags.get(i / 8) >> (i % 8) & 1) == 1, containerHeaders.getChar() + 1, bits);
+            boolean isRuns = withRuns && (runFlags.get(i / 8) >> (i % 8) & 1) == 1;
+            decodeContainer(in, isRuns, containerHeaders.getChar() + 1, bits);
             long gap = first - (out.length() - start);
             int used = (int) Math.min(CONTAINER_BYTES, stringLength - Math.min(stringLength, first));
             if (gap < 0 || used == 0 || !Arrays.equals(bits, used, bits.length, ZEROS, used, bits.length)) {

@@ -57,14 +57,10 @@ final class CollectionBody implements PayloadBody {
     }
 
     private void read(ElementReader.Receiver receiver) throws IOException, InterruptedException, RetryLaterException {
-        ElementReader.forEach(
-                value,
-                (name, valueOrScore, expireAtMillis) -> receiver.onElement(
-                        name,
-                        valueOrScore,
-                        expireAtMillis == ElementReader.NO_EXPIRY
-                                ? expireAtMillis
-                                : expiryMapper.applyAsLong(expireAtMillis)));
+        ElementReader.forEach(value, (name, valueOrScore, expireAtMillis) -> {
+            boolean expires = expireAtMillis != ElementReader.NO_EXPIRY;
+            receiver.onElement(name, valueOrScore, expires ? expiryMapper.applyAsLong(expireAtMillis) : expireAtMillis);
+        });
     }
 
     private boolean usesRedisExpiryEncoding() {
@@ -124,8 +120,8 @@ final class CollectionBody implements PayloadBody {
             throw new RdbDamageException("invalid sorted set score of length " + text.length);
         }
         switch (new String(text, US_ASCII)) {
-            case "inf" -> out.writeByte(254);
-            case "-inf" -> out.writeByte(255);
+            case "inf" -> out.writeByte(ElementReader.SCORE_INFINITY);
+            case "-inf" -> out.writeByte(ElementReader.SCORE_NEGATIVE_INFINITY);
             default -> {
                 out.writeByte(text.length);
                 out.writeBytes(text);

@@ -28,10 +28,7 @@ public final class ConvertedValue {
     private final StoredValue value;
     private final RdbFormat target;
     private final RdbType targetType;
-    /**
-     * What precedes the type byte in the payload: the BLESS flag (protection from eviction), and metadata that modules have attached to the
-     * key.
-     */
+    /** What precedes the type byte in the payload. */
     private final KeyAttributes attributes;
     /** The value's bytes in the encoding {@code targetType}. */
     private final PayloadBody body;
@@ -41,7 +38,9 @@ public final class ConvertedValue {
     /** The lowest RDB version under which the target reads the payload's listpacks. */
     private int minVersion;
 
+    /** Negative until it is computed. */
     private long slowRestoreBytes = -1;
+
     private long builtBytes;
 
     private ConvertedValue(StoredValue value, RdbFormat target, RdbType targetType, PayloadBody body) {
@@ -85,14 +84,11 @@ public final class ConvertedValue {
                 .filter(loss -> !allowedLosses.contains(loss))
                 .toList();
         if (!refused.isEmpty()) {
-            throw new OperatorNeededException("the value (RDB type " + value.type().code + ") has "
-                    + refused.stream().map(Loss::description).collect(Collectors.joining(" and "))
+            String parts = refused.stream().map(Loss::description).collect(Collectors.joining(" and "));
+            String options = refused.stream().map(Loss::optionValue).collect(Collectors.joining(" --lose "));
+            throw new OperatorNeededException("the value (RDB type " + value.type().code + ") has " + parts
                     + ", which the target does not support. The target runs " + target.describe()
-                    + ". Accept the loss with "
-                    + refused.stream()
-                            .map(loss -> "--lose " + loss.optionValue())
-                            .collect(Collectors.joining(" "))
-                    + ", or leave the key out with --exclude.");
+                    + ". Accept the loss with --lose " + options + ", or leave the key out with --exclude.");
         }
         ConvertedValue converted = new ConvertedValue(value, target, encoding.targetType(), body);
         converted.minVersion = backlens.minVersion();
@@ -197,8 +193,7 @@ public final class ConvertedValue {
 
     /** Whether it is a hash or a set whose elements may have expiry times in the target. */
     public boolean mayHaveExpiringElements() {
-        return (family() == RdbType.Family.HASH || family() == RdbType.Family.SET)
-                && !targetType.losableParts().isEmpty();
+        return targetType.hasElementExpiry();
     }
 
     /** See {@link DumpPayload#mayNeedModule}. */

@@ -14,7 +14,6 @@ public final class DumpPayload {
      * type decides how the value is read. So most payloads need just another version and a new checksum. A type that the target
      * lacks is rewritten in a form that it reads, and so is a listpack that it would misread. */
 
-    private static final int FUNCTION = RdbType.FUNCTION.code;
     /** From here on, a payload's first byte announces an attribute of the key, such as a module's metadata. */
     private static final int MIN_OPCODE = 240;
     /** The default of proto-max-bulk-len. A small bitmap can stand for a far longer string. */
@@ -47,7 +46,7 @@ public final class DumpPayload {
         if (payload.length <= RestorePayload.FOOTER_BYTES) {
             return withVersion(payload, RdbType.FUNCTION.since().version()); // a FUNCTION DUMP without libraries
         }
-        if (Byte.toUnsignedInt(payload[0]) == FUNCTION) {
+        if (Byte.toUnsignedInt(payload[0]) == RdbType.FUNCTION.code) {
             RestoreEncoding encoding = RestoreEncoding.of(RdbType.FUNCTION, target);
             if (!encoding.isAccepted()) {
                 throw librariesRefused(encoding);
@@ -66,10 +65,9 @@ public final class DumpPayload {
 
     private static boolean needsOtherBacklens(byte[] payload, RdbFormat target) {
         try {
-            return readInMemory(
-                    payload,
-                    () -> !BacklenEdits.of(parseValue(ByteBuffer.wrap(payload)), target.backlenForm())
-                            .isEmpty());
+            BacklenEdits edits = readInMemory(
+                    payload, () -> BacklenEdits.of(parseValue(ByteBuffer.wrap(payload)), target.backlenForm()));
+            return !edits.isEmpty();
         } catch (OperatorNeededException e) {
             return false; // the target may know a type that Lockstep cannot take apart
         }
@@ -88,7 +86,7 @@ public final class DumpPayload {
     /** The value of a payload that the target reads as it is. The payload is not copied. */
     public static ConvertedValue view(ByteBuffer payload, RdbFormat target)
             throws IOException, InterruptedException, RetryLaterException {
-        return ConvertedValue.of(parseValue(payload.slice()), target, Set.of(), false);
+        return ConvertedValue.of(parseValue(payload.slice()), target, Set.of(), /* checksBacklens= */ false);
     }
 
     /** Whether a payload is long enough that {@link ConvertedValue#slowRestoreBytes} may be positive. */

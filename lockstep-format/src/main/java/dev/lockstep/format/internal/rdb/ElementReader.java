@@ -23,9 +23,15 @@ final class ElementReader {
     /** The kind of a list's node that is one element, and no listpack. */
     static final int PLAIN_NODE = 1;
 
-    private static final int NAMES_IN_LISTPACK = 0;
+    // In place of its length, a score that is stored as text may have one of these bytes, and then no digits.
+    static final int SCORE_NAN = 253;
+    static final int SCORE_INFINITY = 254;
+    static final int SCORE_NEGATIVE_INFINITY = 255;
 
-    /** Receives the elements. */
+    // How a hash stores the field names of its inline template.
+    static final int NAMES_IN_LISTPACK = 0;
+    static final int NAMES_AS_STRINGS = 1;
+
     interface Receiver {
         /**
          * @param name the list element, the member or the field name
@@ -37,15 +43,18 @@ final class ElementReader {
     }
 
     private final StoredValue value;
-    /** A buffered cursor over the value's bytes. */
     private final RdbWindow window;
 
     private final Receiver receiver;
+    private final boolean hasValues;
+    private final boolean hasExpiries;
 
     private ElementReader(StoredValue value, Receiver receiver) {
         this.value = value;
         this.window = value.open();
         this.receiver = receiver;
+        this.hasValues = value.type().family == RdbType.Family.HASH || value.type().family == RdbType.Family.SORTED_SET;
+        this.hasExpiries = value.type().hasElementExpiry();
     }
 
     static void forEach(StoredValue value, Receiver receiver)
@@ -74,20 +83,15 @@ final class ElementReader {
                     long expireAtMillis = window.readLength();
                     receiver.onElement(readString(), readString(), expireAtMillis);
                 });
-            // The two flags of readPacked are hasValues and hasExpiries.
-            case LIST_QUICKLIST -> repeated(() -> readPacked(PackedCursor.ziplist(readBytes()), false, false));
+            case LIST_QUICKLIST -> repeated(this::readZiplist);
             case LIST_QUICKLIST_2 -> repeated(this::readQuicklistNode);
-            case SET_INTSET -> () -> readPacked(PackedCursor.intset(readBytes()), false, false);
-            case LIST_ZIPLIST -> () -> readPacked(PackedCursor.ziplist(readBytes()), false, false);
-            case ZSET_ZIPLIST, HASH_ZIPLIST -> () -> readPacked(PackedCursor.ziplist(readBytes()), true, false);
-            case SET_LISTPACK -> () -> readPacked(PackedCursor.listpack(readBytes()), false, false);
-            case ZSET_LISTPACK, HASH_LISTPACK -> () -> readPacked(PackedCursor.listpack(readBytes()), true, false);
-            case HASH_LISTPACK_EX_RC -> () -> readPacked(PackedCursor.listpack(readBytes()), true, true);
+            case SET_INTSET -> () -> readPacked(PackedCursor.intset(readBytes()));
+            case LIST_ZIPLIST, ZSET_ZIPLIST, HASH_ZIPLIST -> this::readZiplist;
+            case SET_LISTPACK, ZSET_LISTPACK, HASH_LISTPACK, HASH_LISTPACK_EX_RC -> this::readListpack;
             case HASH_LISTPACK_EX, SET_LISTPACK_EX ->
                 () -> {
-                    // The earliest expiry time, which is not needed.
-                    window.skip(8);
-                    readPacked(PackedCursor.listpack(readBytes()), value.type() == RdbType.HASH_LISTPACK_EX, true);
+                    window.skip(8); // the earliest expiry time
+                    readListpack();
                 };
             case HASH_TEMPLATE_LISTPACK ->
                 () -> {
@@ -132,7 +136,7 @@ final class ElementReader {
             long deltaMillis = window.readLength();
             receiver.onElement(
                     readString(),
-                    value.type() == RdbType.HASH_METADATA ? readString() : null,
+                    hasValues ? readString() : null,
                     deltaMillis == 0 ? NO_EXPIRY : minExpiryMillis + deltaMillis - 1);
         }
     }
@@ -141,12 +145,19 @@ final class ElementReader {
         if (window.readLength() == PLAIN_NODE) {
             receiver.onElement(readString(), null, NO_EXPIRY);
         } else {
-            readPacked(PackedCursor.listpack(readBytes()), false, false);
+            readListpack();
         }
     }
 
-    private void readPacked(PackedCursor entries, boolean hasValues, boolean hasExpiries)
-            throws IOException, InterruptedException, RetryLaterException {
+    private void readZiplist() throws IOException, InterruptedException, RetryLaterException {
+        readPacked(PackedCursor.ziplist(readBytes()));
+    }
+
+    private void readListpack() throws IOException, InterruptedException, RetryLaterException {
+        readPacked(PackedCursor.listpack(readBytes()));
+    }
+
+    private void readPacked(PackedCursor entries) throws IOException, InterruptedException, RetryLaterException {
         while (entries.hasNext()) {
             receiver.onElement(
                     LazyString.of(entries.next()),
@@ -199,15 +210,18 @@ final class ElementReader {
 
     private LazyString readTextScore() throws IOException, InterruptedException {
         int digits = window.readUnsignedByte();
-        if (digits >= 253) {
-            return score(
-                    digits == 253 ? Double.NaN : digits == 254 ? Double.POSITIVE_INFINITY : Double.NEGATIVE_INFINITY);
-        }
-        byte[] text = new byte[digits];
-        for (int i = 0; i < digits; i++) {
-            text[i] = (byte) window.readUnsignedByte();
-        }
-        return LazyString.of(text);
+        return switch (digits) {
+            case SCORE_NAN -> score(Double.NaN);
+            case SCORE_INFINITY -> score(Double.POSITIVE_INFINITY);
+            case SCORE_NEGATIVE_INFINITY -> score(Double.NEGATIVE_INFINITY);
+            default -> {
+                byte[] text = new byte[digits];
+                for (int i = 0; i < digits; i++) {
+                    text[i] = (byte) window.readUnsignedByte();
+                }
+                yield LazyString.of(text);
+            }
+        };
     }
 
     private static LazyString score(double score) {

@@ -21,12 +21,11 @@ public final class FieldGrace {
      */
     public static byte[] apply(byte[] payload, RdbFormat target, ProvisionalTimes times) {
         RdbType type = RdbType.of(Byte.toUnsignedInt(payload[0]), RdbFormat.ofPayload(payload));
-        return type == null || !appliesTo(type)
-                ? payload
-                : DumpPayload.readInMemory(
-                        payload,
-                        () -> DumpPayload.convert(payload, target, Set.of())
-                                .withFieldGrace(times)
-                                .bytes());
+        if (type == null || !appliesTo(type)) {
+            return payload;
+        }
+        ConvertedValue value = DumpPayload.convert(payload, target, Set.of());
+        return DumpPayload.readInMemory(
+                payload, () -> value.withFieldGrace(times).bytes());
     }
 }

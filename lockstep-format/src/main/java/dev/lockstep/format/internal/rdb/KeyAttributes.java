@@ -43,8 +43,10 @@ record KeyAttributes(boolean blessed, LazyString.@Nullable Encoded metadata) {
 
     /** The RDB version of a payload that has these attributes before a value of the given version. */
     int version(int valueVersion) {
-        return Math.max(
-                valueVersion, blessed ? BLESSED_SINCE.version() : metadata != null ? METADATA_SINCE.version() : 0);
+        if (isEmpty()) {
+            return valueVersion;
+        }
+        return Math.max(valueVersion, (blessed ? BLESSED_SINCE : METADATA_SINCE).version());
     }
 
     void writeTo(PayloadOutput out) throws IOException, InterruptedException, RetryLaterException {

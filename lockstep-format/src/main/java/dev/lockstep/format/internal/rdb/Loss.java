@@ -2,6 +2,7 @@ package dev.lockstep.format.internal.rdb;
 
 import java.util.Arrays;
 import java.util.Locale;
+import java.util.stream.Collectors;
 
 /** A part of a value that an older target cannot hold. A copy stops at it, unless the user has allowed the loss with {@code --lose}. */
 public enum Loss {
@@ -42,8 +43,7 @@ public enum Loss {
     /** Says that the loss happened. It names no key, so that it is shown once. */
     public String warning() {
         return "The source has " + description + ", which the target does not support (accepted with --lose "
-                + optionValue() + "). "
-                + effect;
+                + optionValue() + "). " + effect;
     }
 
     /** The value that {@code --lose} takes. */
@@ -59,7 +59,6 @@ public enum Loss {
             }
         }
         throw new IllegalArgumentException("Invalid value '" + optionValue + "' for --lose: expected one of "
-                + String.join(
-                        ", ", Arrays.stream(values()).map(Loss::optionValue).toList()));
+                + Arrays.stream(values()).map(Loss::optionValue).collect(Collectors.joining(", ")));
     }
 }

@@ -6,17 +6,10 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
-import java.util.EnumSet;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Compares the values in two DUMP payloads, whatever their encodings. A pure function. */
 public final class PayloadContent {
-
-    private static final Set<RdbType> LISTS =
-            EnumSet.of(RdbType.LIST, RdbType.LIST_ZIPLIST, RdbType.LIST_QUICKLIST, RdbType.LIST_QUICKLIST_2);
-    private static final Set<RdbType> SORTED_SETS =
-            EnumSet.of(RdbType.ZSET, RdbType.ZSET_2, RdbType.ZSET_ZIPLIST, RdbType.ZSET_LISTPACK);
 
     private long hash;
 
@@ -64,11 +57,12 @@ public final class PayloadContent {
             throws IOException, InterruptedException {
         long element = checksum(0, name.bytes());
         if (content != null) {
-            element = checksum(element, SORTED_SETS.contains(type) ? normalizeScore(content.bytes()) : content.bytes());
+            boolean isScore = type.family == RdbType.Family.SORTED_SET;
+            element = checksum(element, isScore ? normalizeScore(content.bytes()) : content.bytes());
         }
         // A CRC is linear, so it is scrambled before the elements are added up.
         element *= 0x9E3779B97F4A7C15L;
-        hash = (LISTS.contains(type) ? 31 * hash : hash) + (element ^ (element >>> 29));
+        hash = (type.family == RdbType.Family.LIST ? 31 * hash : hash) + (element ^ (element >>> 29));
     }
 
     private static byte[] normalizeScore(byte[] text) {

@@ -9,8 +9,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The current value of an {@code RdbSplitter}, the cursor that iterates over the keys of an RDB snapshot. Valid only until that cursor
- * advances. Not thread-safe.
+ * The current value of an {@code RdbSplitter}. Valid only until that cursor advances. Not thread-safe.
  *
  * <p>Most values need no decoding: their bytes, between a type byte and a footer, already form a RESTORE payload. The others need a
  * {@code conversion}. A {@code RestoreEncoding} parameter says whether, and as which RDB type, the target accepts this kind of value.
@@ -37,7 +36,7 @@ public final class RawValue {
     /** Whether a listpack of the value may be in a {@link BacklenForm} that the target misreads. */
     private boolean hasLongListpack;
 
-    /** @param positionDescription describes the cursor's position for messages */
+    /** @param positionDescription describes the current value's position for messages */
     RawValue(SnapshotBytes snapshot, RdbWindow window, HashTemplates templates, Supplier<String> positionDescription) {
         this.snapshot = snapshot;
         this.window = window;
@@ -115,13 +114,10 @@ public final class RawValue {
     public ConvertedValue conversion(RdbFormat target, Set<Loss> allowedLosses)
             throws IOException, InterruptedException, RetryLaterException {
         try {
-            return ConvertedValue.of(
-                    new StoredValue(type, bytes(), length(), attributes, templates),
-                    target,
-                    allowedLosses,
-                    hasLongListpack);
+            StoredValue stored = new StoredValue(type, bytes(), length(), attributes, templates);
+            return ConvertedValue.of(stored, target, allowedLosses, hasLongListpack);
         } catch (RdbDamageException e) {
-            throw e.withLocation(describePosition());
+            throw e.withLocation(positionDescription.get());
         }
     }
 
@@ -180,15 +176,7 @@ public final class RawValue {
         try {
             return decoded.read(window.data(), window.pinnedIndex(), window.index(), maxBytes) ? decoded : null;
         } catch (RdbDamageException e) {
-            throw e.withLocation(describePosition());
+            throw e.withLocation(positionDescription.get());
         }
-    }
-
-    private String describePosition() {
-        // The supplier calls isBeingRead() to choose between "in the value of the key" and "after the key".
-        isBeingRead = true;
-        String description = positionDescription.get();
-        isBeingRead = false;
-        return description;
     }
 }

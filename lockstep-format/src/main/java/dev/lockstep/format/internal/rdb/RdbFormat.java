@@ -44,7 +44,7 @@ public record RdbFormat(int version, BacklenForm backlenForm) {
                             + " read. Disable whole-file snapshot compression on the server, and take a new snapshot.");
         }
         if (!magic.matches("REDIS[0-9]{4}|VALKEY[0-9]{3}")) {
-            String detail = " begins with '" + KeyText.excerpt(data, from, MAGIC_BYTES)
+            String detail = " begins with '" + KeyText.excerpt(magic.getBytes(ISO_8859_1))
                     + "'; expected REDIS or VALKEY and a version.";
             throw new OperatorNeededException(
                     "The snapshot" + detail + " The received data is not an RDB snapshot: check the source's address.",
@@ -130,8 +130,10 @@ public record RdbFormat(int version, BacklenForm backlenForm) {
             case 80 -> "Valkey 9.0";
             case 81 -> "Valkey 9.2";
             case 82 -> "Valkey 10";
-            default ->
-                version < 7 ? "Redis older than 3.2" : isValkey() ? "Valkey newer than 10" : "Redis newer than 8.12";
+            default -> {
+                String newer = isValkey() ? "Valkey newer than 10" : "Redis newer than 8.12";
+                yield version < 7 ? "Redis older than 3.2" : newer;
+            }
         };
     }
 }

@@ -1,6 +1,7 @@
 package dev.lockstep.format.internal.rdb;
 
 import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.format.internal.key.KeyText;
 import dev.lockstep.format.internal.key.SlotImport;
 import dev.lockstep.topology.SlotRange;
@@ -49,6 +50,17 @@ public final class RdbSplitter {
     private static final int COMMAND = 242;
 
     private static final int FIRST_OPCODE = 240;
+    private static final int SLOT_INFO = 244;
+    private static final int FUNCTION_LIBRARY = 245;
+    private static final int MODULE_DATA = 247;
+    private static final int LRU_IDLE_TIME = 248;
+    private static final int LFU_COUNTER = 249;
+    private static final int AUX_FIELD = 250;
+    private static final int KEY_COUNTS = 251;
+    private static final int EXPIRY_MILLIS = 252;
+    private static final int EXPIRY_SECONDS = 253;
+    private static final int SELECT_DB = 254;
+    private static final int EOF = 255;
 
     /** A name is on the heap several times on its way to a target. */
     private static final int HEAP_BYTES_PER_KEY_BYTE = 8;
@@ -103,7 +115,7 @@ public final class RdbSplitter {
         this.verifiesChecksum = verifiesChecksum;
         this.snapshot = snapshot;
         this.templates = new HashTemplates(snapshot);
-        this.value = new RawValue(snapshot, window, templates, this::describePosition);
+        this.value = new RawValue(snapshot, window, templates, this::describeValue);
     }
 
     /** A cursor that also returns commands. A file may have them, but a source sends them only to a replica that asks for them. */
@@ -136,14 +148,20 @@ public final class RdbSplitter {
 
     /** Describes the cursor's position by the nearest key. */
     private String describePosition() {
-        if (value.isBeingRead() && value.type() == RdbType.FUNCTION) {
-            return "in a function library";
-        }
-        String named = "'" + KeyText.abbreviate(key.data(), key.from(), key.length()) + "' (database " + db + ")";
         if (value.isBeingRead()) {
-            return "in the value of the key " + named + ", " + value.type();
+            return describeValue();
         }
-        return keySeen ? "after the key " + named : "before the first key";
+        return keySeen ? "after the " + databaseKey() : "before the first key";
+    }
+
+    private String describeValue() {
+        return value.type() == RdbType.FUNCTION
+                ? "in a function library"
+                : "in the value of the " + databaseKey() + ", " + value.type();
+    }
+
+    private DatabaseKey databaseKey() {
+        return DatabaseKey.of(db, key.copy());
     }
 
     private void readHeader() throws IOException, InterruptedException {
@@ -155,26 +173,25 @@ public final class RdbSplitter {
 
     private Item advance() throws IOException, InterruptedException {
         expireAtMillis = -1;
-        // Collects the next key's eviction protection (BLESS) and module metadata.
         KeyAttributes attributes = KeyAttributes.NONE;
         while (true) {
             long position = window.position();
             int code = window.readUnsignedByte();
             switch (code) {
-                case 244 -> skipSlotInfo();
-                case 245 -> {
+                case SLOT_INFO -> skipSlotInfo();
+                case FUNCTION_LIBRARY -> {
                     value.scan(RdbType.FUNCTION, KeyAttributes.NONE);
                     return Item.FUNCTION;
                 }
-                case 247 -> facts.addSkippedModuleType(ModuleData.skip(window));
-                case 248 -> window.readCount(); // the key's LRU idle time
-                case 249 -> window.readUnsignedByte(); // the key's LFU counter
-                case 250 -> readAuxField();
-                case 251 -> skipKeyCounts();
-                case 252 -> expireAtMillis = window.readLongLE();
-                case 253 -> expireAtMillis = window.readIntLE() * 1000L;
-                case 254 -> selectDb();
-                case 255 -> {
+                case MODULE_DATA -> facts.addSkippedModuleType(ModuleData.skip(window));
+                case LRU_IDLE_TIME -> window.readCount();
+                case LFU_COUNTER -> window.readUnsignedByte();
+                case AUX_FIELD -> readAuxField();
+                case KEY_COUNTS -> skipKeyCounts();
+                case EXPIRY_MILLIS -> expireAtMillis = window.readLongLE();
+                case EXPIRY_SECONDS -> expireAtMillis = window.readIntLE() * 1000L;
+                case SELECT_DB -> selectDb();
+                case EOF -> {
                     readChecksum();
                     return Item.END;
                 }
@@ -231,8 +248,7 @@ public final class RdbSplitter {
         if (code < FIRST_OPCODE) {
             try {
                 readKey();
-                location = "before the key '" + KeyText.abbreviate(key.data(), key.from(), key.length())
-                        + "' (database " + db + ")";
+                location = "before the " + databaseKey();
             } catch (RdbDamageException e) {
                 location += " and before an unreadable key";
             }
@@ -368,12 +384,10 @@ public final class RdbSplitter {
             return;
         }
         throw new OperatorNeededException("The key that begins with '" + KeyText.abbreviatePrefix(key.copy())
-                + "' (database " + db
-                + ") has a name of " + keyBytes
+                + "' (database " + db + ") has a name of " + keyBytes
                 + " bytes. Lockstep's limit is an eighth of its Java heap, and at most 1 GB; now "
                 + MAX_KEY_BYTES + " bytes. Increase the heap, for example with JDK_JAVA_OPTIONS=-Xmx"
-                + (((HEAP_BYTES_PER_KEY_BYTE + 1) * keyBytes) >> 20)
-                + "m" + otherAdvice);
+                + (((HEAP_BYTES_PER_KEY_BYTE + 1) * keyBytes) >> 20) + "m" + otherAdvice);
     }
 
     /** When the key expires, in milliseconds since 1970; -1 if it does not. */

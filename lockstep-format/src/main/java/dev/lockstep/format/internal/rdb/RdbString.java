@@ -1,5 +1,6 @@
 package dev.lockstep.format.internal.rdb;
 
+import dev.lockstep.topology.internal.KeySlot;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
@@ -44,6 +45,16 @@ public final class RdbString {
         return Arrays.copyOfRange(data, from, from + length);
     }
 
+    /** The bytes, without a copy. */
+    public ByteBuffer view() {
+        return ByteBuffer.wrap(data, from, length);
+    }
+
+    /** The cluster slot of the key with this name. */
+    public int slot() {
+        return KeySlot.of(data, from, length);
+    }
+
     public String text() {
         return new String(data, from, length, StandardCharsets.UTF_8);
     }
@@ -70,7 +81,11 @@ public final class RdbString {
             from = offset + lengthFieldBytes(first);
             length = end - from;
         }
-        return checkLength(maxBytes);
+        if (length > maxBytes) {
+            length = 0;
+            return false;
+        }
+        return true;
     }
 
     /** As {@code read}, but copies raw bytes, so that the caller may reuse the buffer. */
@@ -84,14 +99,6 @@ public final class RdbString {
             int start = from;
             reserve(length);
             System.arraycopy(original, start, scratch, 0, length);
-        }
-        return true;
-    }
-
-    private boolean checkLength(int maxBytes) {
-        if (length > maxBytes) {
-            length = 0;
-            return false;
         }
         return true;
     }

@@ -175,6 +175,11 @@ public enum RdbType {
         };
     }
 
+    /** Whether it is a hash or a set whose elements may have expiry times. */
+    boolean hasElementExpiry() {
+        return (family == Family.HASH || family == Family.SET) && !losableParts().isEmpty();
+    }
+
     /** Whether a value in this encoding may contain listpacks. */
     boolean hasListpacks() {
         return isStream() || this == LIST_QUICKLIST_2 || this == HASH_TEMPLATE_ARRAY || name().contains("LISTPACK");

@@ -42,9 +42,7 @@ final class StreamBody implements PayloadBody {
             throws IOException, InterruptedException, RetryLaterException {
         this.value = value;
         this.edits = new ArrayList<>(nodeEdits);
-        // With true, the scanner records each version-dependent byte range (a part), and the encoding that introduced
-        // it.
-        StreamScanner scanner = new StreamScanner(value.open(), true);
+        StreamScanner scanner = new StreamScanner(value.open(), /* recordsParts= */ true);
         scanner.skip(value.type());
         if (!scanner.hasRecordedAll()) {
             throw new OperatorNeededException("the stream has too many consumer groups and consumers for Lockstep to"

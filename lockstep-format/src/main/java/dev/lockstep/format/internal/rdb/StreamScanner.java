@@ -47,9 +47,12 @@ final class StreamScanner {
             window.skipString();
             window.skipListpack();
         }
-        // The length and the last ID; then the first ID, the highest deleted ID and the count of added entries.
-        skipNumbers(3);
-        skipCounters(type, 5);
+        skipNumbers(3); // the length and the last ID
+        if (type.isAtLeast(RdbType.STREAM_2)) {
+            long from = window.position();
+            skipNumbers(5); // the first ID, the highest deleted ID and the count of added entries
+            recordPart(from, RdbType.STREAM_2);
+        }
         groupsPosition = window.position();
         for (long groups = window.readCount(); groups > 0; groups--) {
             skipGroup(type);
@@ -62,10 +65,14 @@ final class StreamScanner {
     }
 
     private void skipGroup(RdbType type) throws IOException, InterruptedException {
-        // The name, the last delivered ID, and the count of entries read.
-        window.skipString();
-        skipNumbers(2);
-        skipCounters(type, 1);
+        window.skipString(); // the name
+        skipNumbers(2); // the last delivered ID
+        long entriesReadFrom = window.position();
+        if (type.isAtLeast(RdbType.STREAM_2)) {
+            skipNumbers(1); // the count of entries read, from which a server computes the group's lag
+        }
+        // In an older encoding the part is empty, and marks where a conversion can insert the count.
+        recordPart(entriesReadFrom, RdbType.STREAM_2);
         for (long pending = window.readCount(); pending > 0; pending--) {
             window.skip(ID_BYTES + TIME_BYTES);
             window.readLength();
@@ -89,18 +96,6 @@ final class StreamScanner {
             } else if (recordsParts && hasRecordedAll()) {
                 released.add(new Released(countFrom, countTo, consumers, from));
             }
-        }
-    }
-
-    /** Skips the counters from which a server computes a group's lag: 5 numbers for the stream, or 1 for a group. */
-    private void skipCounters(RdbType type, int count) throws IOException, InterruptedException {
-        if (type.isAtLeast(RdbType.STREAM_2)) {
-            long from = window.position();
-            skipNumbers(count);
-            recordPart(from, RdbType.STREAM_2);
-        } else if (count == 1) {
-            // The group has no counter of entries read. Record an empty range where a conversion can insert it.
-            recordPart(window.position(), RdbType.STREAM_2);
         }
     }
 

@@ -31,10 +31,7 @@ public final class ValueSize {
         }
     }
 
-    /**
-     * Receives the size of each element. A string value counts as one element, and every entry of a stream is reported with the average
-     * length.
-     */
+    /** Receives the size of each element. A string counts as one element, and each entry of a stream has the average length. */
     public interface Receiver {
         /**
          * @param hash a hash code of the field name or member; 0 for other elements and for very long names

@@ -7,7 +7,6 @@ import java.util.Map;
 /** Finds the end of a value in an RDB snapshot, by reading its lengths and skipping its content. Not thread-safe. */
 final class ValueSkipper {
 
-    /** The buffered cursor that this class advances. */
     private final RdbWindow window;
     /** Made once, not for every value. */
     private final Map<RdbType, Part> layouts = new EnumMap<>(RdbType.class);
@@ -22,7 +21,7 @@ final class ValueSkipper {
         this.source = source;
         this.templates = templates;
         this.window = window;
-        this.stream = new StreamScanner(window, false);
+        this.stream = new StreamScanner(window, /* recordsParts= */ false);
     }
 
     /** Advances the cursor past one value of this type. */
@@ -97,7 +96,7 @@ final class ValueSkipper {
 
     private void skipTextScore() throws IOException, InterruptedException {
         int digits = window.readUnsignedByte();
-        window.skip(digits >= 253 ? 0 : digits); // 253 to 255 are NaN and the infinities, without digits
+        window.skip(digits >= ElementReader.SCORE_NAN ? 0 : digits); // NaN and the infinities have no digits
     }
 
     private void skipStrings(long count) throws IOException, InterruptedException {
@@ -124,13 +123,10 @@ final class ValueSkipper {
         }
     }
 
-    /**
-     * Skips the field names of a template hash that stores them inline, as a listpack (form 0) or as separate strings (form 1). Returns
-     * their number.
-     */
+    /** Skips the field names of a template hash that stores them inline. Returns their number. */
     private long skipInlineNames() throws IOException, InterruptedException {
         long form = window.readLength();
-        if (form == 0) {
+        if (form == ElementReader.NAMES_IN_LISTPACK) {
             long from = window.position();
             window.skipListpack();
             PackedCursor names = PackedCursor.listpack(new LazyString.Encoded(source, from, window.position()).bytes());
@@ -139,7 +135,7 @@ final class ValueSkipper {
                 count++;
             }
             return count;
-        } else if (form != 1) {
+        } else if (form != ElementReader.NAMES_AS_STRINGS) {
             throw new RdbDamageException(
                     "unknown hash template encoding " + form + " before byte " + window.position());
         }

@@ -161,7 +161,7 @@ class CommandAdapterTest {
         KeySelection selection = KeySelection.parse("databases=all exclude=x*");
         assertThat(List.of("ZMOVE a x BYSCORE 0 1", "LMOVEM x a LEFT LEFT", "ZMOVE a b BYSCORE 0 1"))
                 .extracting(command ->
-                        CommandFilter.filter(words(command), 0, selection).needsRecopy())
+                        CommandFilter.filter(words(command), 0, selection) instanceof CommandFilter.Recopy)
                 .containsExactly(true, true, false);
     }
 }

@@ -19,11 +19,12 @@ class CommandFilterTest {
 
     private static String left(String command, int database, KeySelection selection) {
         CommandFilter.Result left = CommandFilter.filter(CommandText.words(command), database, selection);
-        if (left.refusalReason() != null) {
+        if (left instanceof CommandFilter.Refused) {
             return "stops";
         }
         RespCommand words = left.args();
-        return words == null ? "nothing" : CommandText.text(words) + (left.mayExistAlready() ? " (may be there)" : "");
+        boolean mayExistAlready = left instanceof CommandFilter.Send send && send.mayExistAlready();
+        return words == null ? "nothing" : CommandText.text(words) + (mayExistAlready ? " (may be there)" : "");
     }
 
     @ParameterizedTest
@@ -113,7 +114,8 @@ class CommandFilterTest {
     @Test
     void aStopNamesTheCommandAndTheKeyEscaped() {
         CommandFilter.Result left = CommandFilter.filter(RespCommand.of("RENAME", "out", "in\n"), 0, SOME);
-        assertThat(left.refusalReason()).startsWith("RENAME computes the key 'in\\x0a' from keys that are excluded");
+        assertThat(((CommandFilter.Refused) left).reason())
+                .startsWith("RENAME computes the key 'in\\x0a' from keys that are excluded");
     }
 
     @Test

@@ -17,8 +17,7 @@ class UnitMappingTest {
 
         ReplicationUnit mapped = UnitMapping.map(new ReplicationUnit(0, 1, move, new int[] {0}, 0, false), selection);
 
-        assertThat(CommandFilter.filter(mapped.command(0), mapped.database(0), selection)
-                        .refusalReason())
-                .contains("MOVE computes the key 'job'");
+        CommandFilter.Result result = CommandFilter.filter(mapped.command(0), mapped.database(0), selection);
+        assertThat(((CommandFilter.Refused) result).reason()).contains("MOVE computes the key 'job'");
     }
 }

@@ -35,7 +35,6 @@ import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 
 /**
  * Turns each unit of a replication stream into an {@code ApplyPlan}: the steps that reproduce the unit at a target, which may differ from
@@ -48,10 +47,7 @@ import java.util.stream.Stream;
  */
 public final class ApplyPlanner {
 
-    /**
-     * The commands that set expiry times of hash fields. {@link #delayExpiry} does not apply to these times, nor to field times inside a
-     * RESTORE payload.
-     */
+    /** {@link #delayExpiry} does not apply to the times of hash fields, neither in these commands nor in a RESTORE payload. */
     private static final Set<ReplicatedCommand> FIELD_EXPIRY_COMMANDS =
             Set.of(ReplicatedCommand.HPEXPIREAT, ReplicatedCommand.HSETEX);
 
@@ -75,10 +71,7 @@ public final class ApplyPlanner {
     private final KeySelection selection;
     private final LongSupplier wallClockMillis;
     private final LongFunction<ArrivalTimes.Part> arrivals;
-    /**
-     * The part of the stream that contained the previous unit, with its arrival time. Cached because consecutive units usually arrive
-     * together.
-     */
+    /** The part of the stream that contained the previous unit. Cached, since consecutive units usually arrive together. */
     private ArrivalTimes.Part lastArrival = new ArrivalTimes.Part(0, OptionalLong.empty());
 
     private boolean delaysExpiry;
@@ -131,9 +124,7 @@ public final class ApplyPlanner {
         }
         // The arrival time approximates when the source ran the unit. It is the base for making relative expiry times
         // absolute.
-        long sentAtMillis = lastArrival.arrivalMillis().isPresent()
-                ? lastArrival.arrivalMillis().getAsLong()
-                : wallClockMillis.getAsLong();
+        long sentAtMillis = lastArrival.arrivalMillis().orElseGet(wallClockMillis);
         return new PlanBuilder(unit, unknownCommands).build(sentAtMillis);
     }
 
@@ -170,37 +161,34 @@ public final class ApplyPlanner {
         ApplyPlan build(long sentAtMillis) throws RetryLaterException, InterruptedException {
             for (int i = 0; i < unit.commandCount(); i++) {
                 database = unit.database(i);
-                if (unlinksForUpstreamValue(i)) {
-                    continue; // the old value stays until the key is copied again
-                }
-                if (renamesFromMetadataKey(unit.command(i)) || computesFromMetadataKeys(unit.command(i))) {
-                    recopyKeysOrStop(
-                            unit.command(i),
-                            unit.command(i).name() + " reads from one of Lockstep's metadata keys, which are not"
-                                    + " copied",
-                            "");
-                    continue;
-                }
-                CommandFilter.Result filtered = CommandFilter.filter(unit.command(i), database, selection);
-                if (filtered.refusalReason() != null) {
-                    throw streamStopped(filtered.refusalReason(), "");
-                }
-                // Null arguments mean that the whole command was filtered out.
-                if (filtered.args() != null) {
-                    mayExistAlready = filtered.mayExistAlready();
-                    if (filtered.needsRecopy()) {
-                        recopyKeysOrStop(
-                                filtered.args(),
-                                unit.command(i).name() + " uses both a copied and an excluded key. Change the key"
-                                        + " and database filters so that both keys are copied, or both are excluded",
-                                "");
-                    } else {
-                        addEffect(adapter.effectOf(filtered.args(), database, sentAtMillis));
-                    }
+                if (!unlinksForUpstreamValue(i)) { // else the old value stays until the key is copied again
+                    addCommand(unit.command(i), sentAtMillis);
                 }
             }
             endSlotLocalStep();
             return new ApplyPlan(steps.size() == 1 ? List.of(steps.getFirst()) : steps);
+        }
+
+        private void addCommand(RespCommand command, long sentAtMillis)
+                throws RetryLaterException, InterruptedException {
+            if (renamesFromMetadataKey(command) || computesFromMetadataKeys(command)) {
+                String reason = command.name() + " reads from one of Lockstep's metadata keys, which are not copied";
+                recopyKeysOrStop(command, reason, "");
+                return;
+            }
+            switch (CommandFilter.filter(command, database, selection)) {
+                case CommandFilter.Send send -> {
+                    mayExistAlready = send.mayExistAlready();
+                    addEffect(adapter.effectOf(send.args(), database, sentAtMillis));
+                }
+                case CommandFilter.Recopy recopy -> {
+                    String reason = command.name() + " uses both a copied and an excluded key. Change the key and"
+                            + " database filters so that both keys are copied, or both are excluded";
+                    recopyKeysOrStop(recopy.args(), reason, "");
+                }
+                case CommandFilter.Refused refused -> throw streamStopped(refused.reason(), "");
+                case CommandFilter.Dropped _ -> {}
+            }
         }
 
         /** Whether this is the UNLINK with which {@link LargeValueWriter} in an upstream copy begins to publish a value. */
@@ -366,13 +354,12 @@ public final class ApplyPlanner {
     }
 
     private CommandEffect.Functions withConvertedPayload(CommandEffect.Functions functions) {
-        return functions.args().argEquals(1, "RESTORE")
-                ? new CommandEffect.Functions(
-                        functions
-                                .args()
-                                .withArg(2, convertPayload(functions.args().bytes(2), "the function libraries")),
-                        functions.mayFail())
-                : functions;
+        RespCommand args = functions.args();
+        if (!args.argEquals(1, "RESTORE")) {
+            return functions;
+        }
+        byte[] converted = convertPayload(args.bytes(2), "the function libraries");
+        return new CommandEffect.Functions(args.withArg(2, converted), functions.mayFail());
     }
 
     private byte[] convertPayload(byte[] payload, String description) {
@@ -395,12 +382,14 @@ public final class ApplyPlanner {
 
     /** Swaps the databases, and moves this copy's metadata keys back to database 0. */
     private void addSwapCommands(List<TargetCommand> commands, CommandEffect.SwapDatabases swap) {
-        commands.add(new TargetCommand(0, swap.args(), ExpectedReply.ANY));
+        commands.add(TargetCommand.withAnyReply(0, swap.args()));
         if (swap.first() != swap.second() && (swap.first() == 0 || swap.second() == 0)) {
             int otherDatabase = Math.max(swap.first(), swap.second());
-            Stream.concat(selection.metadataKeys().persistentUnshardedKeys().stream(), extraMetadataKeys.get().stream())
-                    .forEach(key -> commands.add(
-                            new TargetCommand(otherDatabase, RespCommand.of("MOVE", key, "0"), ExpectedReply.ANY)));
+            List<String> keys = new ArrayList<>(selection.metadataKeys().persistentUnshardedKeys());
+            keys.addAll(extraMetadataKeys.get());
+            for (String key : keys) {
+                commands.add(TargetCommand.withAnyReply(otherDatabase, RespCommand.of("MOVE", key, "0")));
+            }
         }
     }
 }

@@ -4,7 +4,6 @@ import static dev.lockstep.format.internal.command.Resp.ascii;
 
 import dev.lockstep.format.internal.command.CommandEffect;
 import dev.lockstep.format.internal.command.EffectDecision;
-import dev.lockstep.format.internal.command.ExpectedReply;
 import dev.lockstep.format.internal.command.KeySelection;
 import dev.lockstep.format.internal.command.ReplicatedCommand;
 import dev.lockstep.format.internal.command.RespCommand;
@@ -84,11 +83,8 @@ public final class CrossSlotApplier {
             case CommandEffect.Relocation relocation -> relocate(relocation, database, committer);
             case CommandEffect.Transfer transfer -> transfer(transfer, database, committer);
             case CommandEffect.Computation computation -> compute(computation, database, committer);
-            case CommandEffect.Flush flush ->
-                flush(
-                        sourceSlots.get(),
-                        flush.allDatabases() ? Databases.ALL : new Databases.Only(database),
-                        committer);
+            case CommandEffect.Flush(_, boolean allDatabases) ->
+                flush(sourceSlots.get(), allDatabases ? Databases.ALL : new Databases.Only(database), committer);
             case CommandEffect.FlushSlots(List<SlotRange> slots) -> {
                 BitSet flushed = SlotRange.toSet(slots);
                 flushed.and(sourceSlots.get());
@@ -149,16 +145,9 @@ public final class CrossSlotApplier {
                     ? EffectDecision.destinationDatabaseOf(
                             ReplicatedCommand.COPY, relocation.keyedCommand().args())
                     : -1;
-            committer.commit(
-                    to.slot(),
-                    List.of(command(
-                            otherDatabase < 0 ? database : otherDatabase,
-                            ascii("RESTORE"),
-                            to.bytes(),
-                            ascii(Long.toString(Math.max(0, expireAtMillis))),
-                            forOtherNode(DatabaseKey.of(database, from.bytes()), value),
-                            ascii("REPLACE"),
-                            ascii("ABSTTL"))));
+            byte[] payload = forOtherNode(DatabaseKey.of(database, from.bytes()), value);
+            RespCommand restore = RespCommand.restore(to.bytes(), expireAtMillis, payload);
+            committer.commit(to.slot(), List.of(command(otherDatabase < 0 ? database : otherDatabase, restore)));
         }
         if (!relocation.keepsSource() && committer.beginNextPart(from.slot())) {
             committer.enqueue(from.slot(), List.of(command(database, ascii("DEL"), from.bytes())));
@@ -261,6 +250,6 @@ public final class CrossSlotApplier {
     }
 
     private static TargetCommand command(int database, RespCommand args) {
-        return new TargetCommand(database, args, ExpectedReply.ANY);
+        return TargetCommand.withAnyReply(database, args);
     }
 }

@@ -38,6 +38,8 @@ public final class ExistingKeys {
     /** A SCAN page has about 1,000 keys. */
     private static final int MAX_ROUGH_COUNT_PAGES = 200;
 
+    private static final RespCommand FLUSHALL = RespCommand.of("FLUSHALL", "ASYNC");
+
     private final TargetNodes primaries;
     private final TargetAccess targetAccess;
     private final TargetLease lease;
@@ -70,9 +72,7 @@ public final class ExistingKeys {
         new TargetSweep(primaries, SlotSets.all(), targetAccess.selection()).deleteAll(Databases.ALL);
     }
 
-    /**
-     * Throws if the target has any selected key ({@code --existing fail}).
-     */
+    /** Throws if the target has any selected key ({@code --existing fail}). */
     public void requireNone(Operation operation) throws RetryLaterException, InterruptedException {
         KeyCounter counter = count(Integer.MAX_VALUE);
         if (counter.hasStagedKeys) {
@@ -80,8 +80,7 @@ public final class ExistingKeys {
                     + " target. To remove them, run the restore or import again");
         }
         if (counter.example != null) {
-            throw new SyncException("The target already has " + (counter.keys < MAX_COUNTED_KEYS ? "" : "at least ")
-                    + String.format(Locale.ROOT, "%,d", counter.keys)
+            throw new SyncException("The target already has " + counter.describeCount()
                     + (counter.keys == 1 ? " key that was " : " keys that were ") + operation.origin
                     + (counter.keys == 1 ? ": '" : ", such as '") + counter.example + "' (database " + counter.database
                     + "). Nothing was changed. " + operation.advice
@@ -114,6 +113,10 @@ public final class ExistingKeys {
         /** Whether the scan found keys under the temporary names that a load uses while it builds them. They are not counted. */
         private boolean hasStagedKeys;
 
+        String describeCount() {
+            return String.format(Locale.ROOT, "%s%,d", keys < MAX_COUNTED_KEYS ? "" : "at least ", keys);
+        }
+
         @Override
         public void onPage(TargetNode primary, int pageDatabase, List<byte[]> scannedKeys) {
             List<byte[]> page = scannedKeys.stream()
@@ -131,12 +134,8 @@ public final class ExistingKeys {
     public void warnOfReplace() throws RetryLaterException, InterruptedException {
         KeyCounter counter = count(Integer.MAX_VALUE);
         if (counter.example != null) {
-            warnings.accept(String.format(
-                    Locale.ROOT,
-                    "--existing replace first deletes existing keys on the target (%s%,d in total), such as '%s'",
-                    counter.keys < MAX_COUNTED_KEYS ? "" : "at least ",
-                    counter.keys,
-                    counter.example));
+            warnings.accept("--existing replace first deletes existing keys on the target (" + counter.describeCount()
+                    + " in total), such as '" + counter.example + "'");
         }
     }
 
@@ -194,24 +193,23 @@ public final class ExistingKeys {
             if (primaries.owns(primary, 0)) {
                 restoreCommands.addAll(lease.restoreCommands()); // or another process could take the target now
             }
-            CompletableFuture<Reply> multiReply = node.send(RespCommand.of("MULTI"));
-            CompletableFuture<Reply> flushReply = node.send(RespCommand.of("FLUSHALL", "ASYNC"));
+            CompletableFuture<Reply> multiReply = node.send(RespCommand.MULTI);
+            CompletableFuture<Reply> flushReply = node.send(FLUSHALL);
             List<CompletableFuture<Reply>> restoreReplies =
                     restoreCommands.stream().map(node::send).toList();
-            CompletableFuture<Reply> execReply = node.send(RespCommand.of("EXEC"));
-            node.await(multiReply, RespCommand.of("MULTI"));
-            if (node.awaitOrError(flushReply, RespCommand.of("FLUSHALL")) instanceof Reply.Failure failure
-                    && !failure.isTransient()) {
+            CompletableFuture<Reply> execReply = node.send(RespCommand.EXEC);
+            node.await(multiReply, RespCommand.MULTI);
+            if (node.awaitOrError(flushReply, FLUSHALL) instanceof Reply.Failure failure && !failure.isTransient()) {
                 // FLUSHALL is renamed or not permitted, so the server discards the transaction.
-                node.awaitOrError(execReply, RespCommand.of("EXEC"));
+                node.awaitOrError(execReply, RespCommand.EXEC);
                 new TargetSweep(primaries, SlotSets.all(), KeySelection.ALL).deleteAll(Databases.ALL);
                 return;
             }
-            node.await(flushReply, RespCommand.of("FLUSHALL"));
+            node.await(flushReply, FLUSHALL);
             for (CompletableFuture<Reply> each : restoreReplies) {
                 node.await(each, RespCommand.of("SET"));
             }
-            node.await(execReply, RespCommand.of("EXEC"));
+            node.await(execReply, RespCommand.EXEC);
         }
     }
 }

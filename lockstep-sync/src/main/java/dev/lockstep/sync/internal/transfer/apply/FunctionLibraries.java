@@ -6,7 +6,6 @@ import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -102,18 +101,15 @@ public final class FunctionLibraries {
 
     private static Set<String> listNames(ServerConnection node) throws RetryLaterException, InterruptedException {
         Set<String> names = new HashSet<>();
-        List<Reply> libraries;
         try {
-            libraries = node.call("FUNCTION", "LIST").elements();
+            for (Reply library : node.call("FUNCTION", "LIST").elements()) {
+                names.add(String.valueOf(library.field("library_name").string()));
+            }
         } catch (OperatorNeededException e) {
             LOG.warn(
                     "Cannot list the target's function libraries, so libraries that exist only on the target will"
                             + " not be deleted: {}",
                     e.getMessage());
-            return names;
-        }
-        for (Reply library : libraries) {
-            names.add(String.valueOf(library.field("library_name").string()));
         }
         return names;
     }

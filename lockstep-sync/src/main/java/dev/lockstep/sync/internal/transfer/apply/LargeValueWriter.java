@@ -30,6 +30,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
@@ -71,6 +72,7 @@ public final class LargeValueWriter {
 
     private final SlotRouting routing;
     private final KeySelection selection;
+    private final String registryKey;
     private final Map<TargetNode, Long> limitBytesByNode = new HashMap<>();
     private final Set<TargetNode> nodesWithUnknownLimit = new HashSet<>();
     /** Checks the target's free memory before each write; null if that is not checked. */
@@ -105,6 +107,7 @@ public final class LargeValueWriter {
         this.locks = locks;
         this.warnings = warnings;
         this.selection = selection;
+        this.registryKey = selection.metadataKeys().largeValueRegistryKey();
         this.routing = routing;
     }
 
@@ -121,6 +124,15 @@ public final class LargeValueWriter {
      * field in the registry hash.
      */
     private record TempKey(int database, int slot, int sourceSlot) {
+        static TempKey of(int database, byte[] key, KeySelection selection) {
+            return new TempKey(database, KeySlot.of(key), selection.sourceSlot(key));
+        }
+
+        static TempKey parse(String field) {
+            String[] parts = field.split(" ", -1);
+            return new TempKey(Integer.parseInt(parts[0]), Integer.parseInt(parts[1]), Integer.parseInt(parts[2]));
+        }
+
         String name(MetadataKeys metadataKeys) {
             return metadataKeys.largeValueTempKey(slot) + (slot == sourceSlot ? "" : ":" + sourceSlot);
         }
@@ -189,12 +201,13 @@ public final class LargeValueWriter {
 
     /** As the other overload, with a transaction of its own. */
     boolean put(Write write, ValueProgress progress) throws IOException, RetryLaterException, InterruptedException {
-        boolean[] isRenamed = {false};
-        if (put(write, progress, commands -> isRenamed[0] = rename(write.key(), commands)) && !isRenamed[0]) {
-            fallBackOrThrow(
-                    write, valueLost(routing.nodeOf(KeySlot.of(write.key().name()))));
+        AtomicBoolean isRenamed = new AtomicBoolean();
+        boolean isBuilt = put(write, progress, commands -> isRenamed.set(rename(write.key(), commands)));
+        if (isBuilt && !isRenamed.get()) {
+            TargetNode primary = routing.nodeOf(KeySlot.of(write.key().name()));
+            fallBackOrThrow(write, valueLost(primary));
         }
-        return isRenamed[0];
+        return isRenamed.get();
     }
 
     /**
@@ -206,7 +219,7 @@ public final class LargeValueWriter {
     boolean put(Write write, ValueProgress progress, Publisher publisher)
             throws IOException, RetryLaterException, InterruptedException {
         byte[] key = write.key().bytes();
-        TempKey tempKey = new TempKey(write.key().database(), KeySlot.of(key), selection.sourceSlot(key));
+        TempKey tempKey = TempKey.of(write.key().database(), key, selection);
         String obstacle = write.mayWriteWhole() ? findObstacle(routing.nodeOf(tempKey.slot()), write) : null;
         if (obstacle != null) {
             warnOfBlocking(obstacle);
@@ -218,19 +231,7 @@ public final class LargeValueWriter {
             if (!tryBuild(tempKey, write, progress)) {
                 return false;
             }
-            List<RespCommand> commands = new ArrayList<>();
-            commands.add(RespCommand.of(ascii("UNLINK"), key)); // RENAME would free the old value while clients wait
-            byte[] tempName = ascii(tempKey.name(selection.metadataKeys()));
-            if (write.value().mayHaveExpiringElements()) {
-                commands.add(RespCommand.of(
-                        ascii(write.value().family() == RdbType.Family.HASH ? "HDEL" : "SREM"), tempName, MARKER));
-            }
-            if (write.expireAtMillis() >= 0) {
-                // After the RENAME it would look like the renewal of a key that had expired, which causes a repair.
-                commands.add(
-                        RespCommand.of(ascii("PEXPIREAT"), tempName, ascii(Long.toString(write.expireAtMillis()))));
-            }
-            commands.add(RespCommand.of(ascii("RENAME"), tempName, key));
+            List<RespCommand> commands = publishCommands(write, ascii(tempKey.name(selection.metadataKeys())));
             try {
                 publisher.publish(commands);
             } catch (ErrorReplyException e) {
@@ -242,6 +243,22 @@ public final class LargeValueWriter {
         } finally {
             lock.unlock();
         }
+    }
+
+    private static List<RespCommand> publishCommands(Write write, byte[] tempName) {
+        byte[] key = write.key().bytes();
+        List<RespCommand> commands = new ArrayList<>();
+        commands.add(RespCommand.of(ascii("UNLINK"), key)); // RENAME would free the old value while clients wait
+        if (write.value().mayHaveExpiringElements()) {
+            String removal = write.value().family() == RdbType.Family.HASH ? "HDEL" : "SREM";
+            commands.add(RespCommand.of(ascii(removal), tempName, MARKER));
+        }
+        if (write.expireAtMillis() >= 0) {
+            // After the RENAME it would look like the renewal of a key that had expired, which causes a repair.
+            commands.add(RespCommand.of(ascii("PEXPIREAT"), tempName, ascii(write.expireAtMillis())));
+        }
+        commands.add(RespCommand.of(ascii("RENAME"), tempName, key));
+        return commands;
     }
 
     /** Returns why pieces could fail where a RESTORE works; null if nothing is known. */
@@ -293,9 +310,7 @@ public final class LargeValueWriter {
         long limitBytes = maxPayloadBytes(primary);
         primary.throttleKeys(1);
         try {
-            routing.nodeOf(0)
-                    .connection()
-                    .call("HSET", selection.metadataKeys().largeValueRegistryKey(), tempKey.toString(), "");
+            registryNode().call("HSET", registryKey, tempKey.toString(), "");
             node.selectDatabase(tempKey.database());
             node.call(RespCommand.of(ascii("UNLINK"), tempName));
             build(primary, tempName, write.value(), limitBytes, progress);
@@ -342,15 +357,12 @@ public final class LargeValueWriter {
     /** Passes the commands that {@code put} needs to a sink that checks them, and writes nothing. */
     void dryRun(int database, byte[] key, ConvertedValue value, DryRunSink sink)
             throws IOException, RetryLaterException, InterruptedException {
-        TempKey tempKey = new TempKey(database, KeySlot.of(key), selection.sourceSlot(key));
+        TempKey tempKey = TempKey.of(database, key, selection);
         byte[] tempName = ascii(tempKey.name(selection.metadataKeys()));
         int slot = routing.isSharded() ? tempKey.slot() : 0;
-        // The arguments are slot, database, command, and the payload bytes that the command omits.
-        sink.onSnapshotCommand(
-                0, 0, RespCommand.of("HSET", selection.metadataKeys().largeValueRegistryKey(), "field", ""), 0);
-        sink.onSnapshotCommand(
-                0, 0, RespCommand.of("HDEL", selection.metadataKeys().largeValueRegistryKey(), "field"), 0);
-        sink.onSnapshotCommand(slot, database, RespCommand.of("MULTI"), 0);
+        sink.onSnapshotCommand(/* slot= */ 0, /* database= */ 0, RespCommand.of("HSET", registryKey, "field", ""), 0);
+        sink.onSnapshotCommand(/* slot= */ 0, /* database= */ 0, RespCommand.of("HDEL", registryKey, "field"), 0);
+        sink.onSnapshotCommand(slot, database, RespCommand.MULTI, 0);
         sink.onSnapshotCommand(slot, database, RespCommand.of(ascii("UNLINK"), key), 0);
         sink.onSnapshotCommand(slot, database, RespCommand.of(ascii("RENAME"), tempName, key), 0);
         try {
@@ -376,10 +388,8 @@ public final class LargeValueWriter {
         sender.drain();
         // If the last piece has filled the server, it refuses this transaction, as it would that of the RENAME.
         RespCommand length = RespCommand.of(ascii(lengthCommand(value)), tempName);
-        List<Reply> replies = node.callAll(List.of(RespCommand.of("MULTI"), length, RespCommand.of("EXEC")));
-        if (replies.get(1) instanceof Reply.Failure failure && failure.isTransient()) {
-            node.requireSuccess(failure, length);
-        }
+        List<Reply> replies = node.callAll(List.of(RespCommand.MULTI, length, RespCommand.EXEC));
+        node.throwIfTransient(replies.get(1), length);
         // After an eviction or a flush, the remaining pieces have made a new key.
         if ((replies.get(2) instanceof Reply.Many results && results.element(0).number(elements) < elements)
                 || (value.mayHaveExpiringElements()
@@ -416,8 +426,8 @@ public final class LargeValueWriter {
             throws RetryLaterException, InterruptedException {
         ServerConnection node = routing.nodeOf(KeySlot.of(key.name())).connection();
         List<RespCommand> transaction = new ArrayList<>(commands);
-        transaction.add(0, RespCommand.of("MULTI"));
-        transaction.add(RespCommand.of("EXEC"));
+        transaction.addFirst(RespCommand.MULTI);
+        transaction.add(RespCommand.EXEC);
         node.selectDatabase(key.database());
         List<Reply> replies = node.callAll(transaction);
         node.resetDatabase(key.database());
@@ -438,14 +448,8 @@ public final class LargeValueWriter {
 
     /** Removes the temporary keys that an earlier process left for these source slots. */
     public void removeLeftovers(IntPredicate slots) throws RetryLaterException, InterruptedException {
-        List<Reply> registered = routing.nodeOf(0)
-                .connection()
-                .call("HGETALL", selection.metadataKeys().largeValueRegistryKey())
-                .elements();
-        for (int i = 0; i < registered.size(); i += 2) {
-            String[] fields = String.valueOf(registered.get(i).string()).split(" ", -1);
-            TempKey tempKey =
-                    new TempKey(Integer.parseInt(fields[0]), Integer.parseInt(fields[1]), Integer.parseInt(fields[2]));
+        for (String field : registryNode().call("HGETALL", registryKey).fields().keySet()) {
+            TempKey tempKey = TempKey.parse(field);
             Lock lock = locks.apply(tempKey.sourceSlot());
             if (slots.test(tempKey.sourceSlot()) && lock.tryLock()) {
                 try {
@@ -457,6 +461,10 @@ public final class LargeValueWriter {
         }
     }
 
+    private ServerConnection registryNode() {
+        return routing.nodeOf(0).connection();
+    }
+
     private void remove(TempKey tempKey) throws RetryLaterException, InterruptedException {
         ServerConnection node = routing.nodeOf(tempKey.slot()).connection();
         node.selectDatabase(tempKey.database());
@@ -466,8 +474,6 @@ public final class LargeValueWriter {
     }
 
     private void unregister(TempKey tempKey) throws RetryLaterException, InterruptedException {
-        routing.nodeOf(0)
-                .connection()
-                .call("HDEL", selection.metadataKeys().largeValueRegistryKey(), tempKey.toString());
+        registryNode().call("HDEL", registryKey, tempKey.toString());
     }
 }

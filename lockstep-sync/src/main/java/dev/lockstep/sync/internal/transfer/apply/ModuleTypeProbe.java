@@ -52,8 +52,7 @@ public final class ModuleTypeProbe {
             return;
         }
         probedTypes.add(type);
-        RespCommand restore = RespCommand.of(
-                ascii("RESTORE"), probeKey, ascii("1"), value.bytes(), ascii("REPLACE"), ascii("ABSTTL"));
+        RespCommand restore = RespCommand.restore(probeKey, /* expireAtMillis= */ 1, value.bytes());
         RespCommand unlink =
                 RespCommand.of(ascii("UNLINK"), probeKey); // in import mode Valkey keeps even an expired key
         if (primary.connection().callAll(List.of(restore, unlink)).getFirst() instanceof Reply.Failure failure

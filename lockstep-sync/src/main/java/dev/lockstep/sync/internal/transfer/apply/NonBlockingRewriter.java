@@ -2,7 +2,6 @@ package dev.lockstep.sync.internal.transfer.apply;
 
 import static dev.lockstep.format.internal.command.Resp.ascii;
 
-import dev.lockstep.format.internal.command.ExpectedReply;
 import dev.lockstep.format.internal.command.KeySelection;
 import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.RetryLaterException;
@@ -121,16 +120,14 @@ public final class NonBlockingRewriter {
             drain.run();
             return;
         }
-        LargeRestore last = restores.remove(restores.size() - 1);
+        LargeRestore last = restores.removeLast();
         try {
             boolean isCommitted = largeValues.put(last.write(), valueProgress, renaming -> {
                 int database = last.commands().remove(last.index()).database();
-                last.commands()
-                        .addAll(
-                                last.index(),
-                                renaming.stream()
-                                        .map(args -> new TargetCommand(database, args, ExpectedReply.ANY))
-                                        .toList());
+                List<TargetCommand> replacement = renaming.stream()
+                        .map(args -> TargetCommand.withAnyReply(database, args))
+                        .toList();
+                last.commands().addAll(last.index(), replacement);
                 buildAndCommit(restores, bySlot, sink);
             });
             if (!isCommitted) {
@@ -174,8 +171,7 @@ public final class NonBlockingRewriter {
         }
         int keyIndex = overwrittenKeyIndex(args);
         if (allowsLazyFree && keyIndex > 0 && optionalCommands.unlinksBeforeOverwrite()) {
-            commands.add(new TargetCommand(
-                    command.database(), RespCommand.of(UNLINK, args.bytes(keyIndex)), ExpectedReply.ANY));
+            commands.add(TargetCommand.withAnyReply(command.database(), RespCommand.of(UNLINK, args.bytes(keyIndex))));
         }
         commands.add(command);
     }

@@ -29,7 +29,7 @@ final class OptionalCommands {
     /** Whether UNLINK and transactions are permitted. */
     boolean canUnlink() throws RetryLaterException, InterruptedException {
         if (canUnlink == null) {
-            canUnlink = arePermitted(RespCommand.of("UNLINK", key), RespCommand.of("MULTI"), RespCommand.of("EXEC"));
+            canUnlink = arePermitted(RespCommand.of("UNLINK", key), RespCommand.MULTI, RespCommand.EXEC);
         }
         return canUnlink;
     }
@@ -59,9 +59,7 @@ final class OptionalCommands {
         for (int i = 0; i < commands.length; i++) {
             if (replies.get(i) instanceof Reply.Failure failure
                     && !failure.text().endsWith("no such key")) {
-                if (failure.isTransient()) {
-                    node().requireSuccess(failure, commands[i]);
-                }
+                node().throwIfTransient(failure, commands[i]);
                 return false;
             }
         }

@@ -63,19 +63,20 @@ public final class SharedLibraries {
     public static @Nullable String findConflict(
             ServerConnection node, MetadataKeys metadataKeys, String name, byte[] code)
             throws RetryLaterException, InterruptedException {
-        // A conflict: this copy does not own the name, and the target has different code under it.
-        boolean differs = node.call("HGET", metadataKeys.checkpointKey(0), "library:" + name)
-                                .bytes()
-                        == null
-                && node.call("FUNCTION", "LIST", "LIBRARYNAME", name, "WITHCODE").elements().stream()
-                        .anyMatch(library -> name.equals(
-                                        library.field("library_name").string())
-                                && !Arrays.equals(library.field("library_code").bytes(), code));
-        return differs
-                ? "The function library '" + name
-                        + "' on the target differs from the source's, and was not created by this sync. Make the two libraries identical, or run FUNCTION DELETE on the target if the library"
-                        + " is unused. Then restart sync"
-                : null;
+        Reply claim = node.call("HGET", metadataKeys.checkpointKey(0), "library:" + name);
+        if (claim.bytes() != null) {
+            return null; // the library is this copy's own
+        }
+        Reply list = node.call("FUNCTION", "LIST", "LIBRARYNAME", name, "WITHCODE");
+        for (Reply library : list.elements()) {
+            boolean isSameName = name.equals(library.field("library_name").string());
+            if (isSameName && !Arrays.equals(library.field("library_code").bytes(), code)) {
+                return "The function library '" + name + "' on the target differs from the source's, and was not"
+                        + " created by this sync. Make the two libraries identical, or run FUNCTION DELETE on the"
+                        + " target if the library is unused. Then restart sync";
+            }
+        }
+        return null;
     }
 
     /**

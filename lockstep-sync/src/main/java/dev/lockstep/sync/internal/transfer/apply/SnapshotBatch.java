@@ -146,7 +146,7 @@ final class SnapshotBatch implements Consumer<Reply> {
     /** Registers the next value as in flight if it is large, so that a timeout can be attributed to it. Such a value ends its batch. */
     void trackIfLarge(int database, RdbString key, long length) {
         if (length >= LargeKeyFailures.LARGE_BYTES) {
-            onDone = node.trackLargeWrite(DatabaseKey.of(database, SnapshotInspector.copyBytes(key)), length);
+            onDone = node.trackLargeWrite(DatabaseKey.of(database, key.copy()), length);
         }
     }
 

@@ -22,7 +22,6 @@ import dev.lockstep.format.internal.rdb.SnapshotMetadata;
 import dev.lockstep.sync.internal.transfer.target.ExpiryGrace;
 import dev.lockstep.sync.internal.transfer.target.SlotRouting;
 import dev.lockstep.sync.internal.transfer.target.TargetNode;
-import dev.lockstep.topology.internal.KeySlot;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.EnumMap;
@@ -38,10 +37,7 @@ import java.util.function.LongConsumer;
 import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Copies one RDB snapshot to the target, sending each key to the node that owns its slot. The snapshot comes from a live source, or from a
- * file that the user imports (a <em>load</em>). Confined to one thread.
- */
+/** Copies one RDB snapshot, from a live source or a file, to the target nodes that own its keys' slots. Confined to one thread. */
 public final class SnapshotCopier {
     /* Every command replaces its key, and no key occurs twice, so neither order nor repetition matters. The copy can therefore resume from
      * any byte position before which all commands were acknowledged. That is safe until the first command of the replication stream has
@@ -96,9 +92,8 @@ public final class SnapshotCopier {
     private final KeySelection selection;
     private final Set<Loss> allowedLosses;
     private final Consumer<String> lossWarnings;
-    /** Builds values that are too large for one RESTORE under a temporary key, with several commands. */
     private final LargeValueWriter largeValues;
-    /** Tests whether the target can load a module's data type, using one value of each type; null except in a dry run. */
+    /** Null except in a dry run. */
     private @Nullable ModuleTypeProbe moduleProbe;
 
     private @Nullable SnapshotWriter lastWriter;
@@ -111,7 +106,7 @@ public final class SnapshotCopier {
     /** Postpones the expiry times of hash fields until a load has finished; null to write the original times. */
     private @Nullable ProvisionalTimes provisionalFieldTimes;
 
-    /** Receives the writes in place of the target, so that they can be checked; null except in a dry run. */
+    /** Receives the writes in place of the target; null except in a dry run. */
     private @Nullable DryRunSink dryRunSink;
     /** Checks the target's free memory before each write; null if that is not checked. */
     private @Nullable WriteAdmission admission;
@@ -225,27 +220,14 @@ public final class SnapshotCopier {
         long reportedPosition = 0;
         try {
             for (RdbSplitter.Item item = nextItem(); item != RdbSplitter.Item.END; item = nextItem()) {
-                boolean isKey = item == RdbSplitter.Item.KEY;
-                boolean accepted = !isKey || isSelected();
-                if (isKey && accepted) {
-                    RdbString key = splitter.key();
-                    // If the source was itself the target of a sync job, it has that job's metadata keys. Skip them,
-                    // except for the job's temporary keys if this load needs those.
-                    accepted = callbacks.acceptKey(splitter.db(), ByteBuffer.wrap(key.data(), key.from(), key.length()))
-                            && (!SnapshotInspector.isMetadataKey(splitter.db(), key)
-                                    || selection.mapping().staging().loadsTempKey(SnapshotInspector.copyBytes(key)));
-                } else if (!isKey) {
-                    // A function library. If its code cannot be decoded in memory, only a dry run reads it.
-                    RdbString code = splitter.value().decodeString(Integer.MAX_VALUE);
-                    callbacks.onLibrary(
-                            code != null
-                                    ? SnapshotInspector.copyBytes(code)
-                                    : dryRunSink != null ? LibraryPayload.code(splitter.value()) : null);
-                }
-                if (accepted && splitter.position() > resumePosition) {
-                    if (isKey) {
+                boolean isNew = splitter.position() > resumePosition;
+                if (item == RdbSplitter.Item.KEY) {
+                    if (accepts(callbacks) && isNew) {
                         sendKey();
-                    } else if (callbacks.shouldSendLibrary()) {
+                    }
+                } else {
+                    callbacks.onLibrary(libraryCode());
+                    if (isNew && callbacks.shouldSendLibrary()) {
                         sendFunctions();
                     }
                 }
@@ -270,14 +252,33 @@ public final class SnapshotCopier {
         return item;
     }
 
+    private boolean accepts(Callbacks callbacks) {
+        RdbString key = splitter.key();
+        if (!isSelected() || !callbacks.acceptKey(splitter.db(), key.view())) {
+            return false;
+        }
+        // If the source was itself the target of a sync job, it has that job's metadata keys. Skip them, except for
+        // the job's temporary keys if this load needs those.
+        return !SnapshotInspector.isMetadataKey(splitter.db(), key)
+                || selection.mapping().staging().loadsTempKey(key.copy());
+    }
+
+    /** Null if the code cannot be decoded in memory, since only a dry run reads it then. */
+    private byte @Nullable [] libraryCode() throws IOException, InterruptedException {
+        RdbString code = splitter.value().decodeString(Integer.MAX_VALUE);
+        if (code != null) {
+            return code.copy();
+        }
+        return dryRunSink != null ? LibraryPayload.code(splitter.value()) : null;
+    }
+
     private boolean isSelected() {
         RdbString key = splitter.key();
         if (splitter.isKeyTruncated() && !selection.maySelectSourceKeyWithPrefix(splitter.db(), key.copy())) {
             return false;
         }
         splitter.requireWholeKey(", or leave the key out with --exclude 'PREFIX*'");
-        return selection.isAll()
-                || selection.selectsSourceKey(DatabaseKey.of(splitter.db(), SnapshotInspector.copyBytes(key)));
+        return selection.isAll() || selection.selectsSourceKey(DatabaseKey.of(splitter.db(), key.copy()));
     }
 
     /**
@@ -289,23 +290,22 @@ public final class SnapshotCopier {
         RestoreEncoding encoding =
                 encodingsByType.computeIfAbsent(splitter.value().type(), encodingOf);
         RdbString key = selection.mapping().renamesKeys()
-                ? RdbString.of(selection.nameAtTarget(SnapshotInspector.copyBytes(splitter.key())))
+                ? RdbString.of(selection.nameAtTarget(splitter.key().copy()))
                 : splitter.key();
         int database = selection.databaseAtTarget(splitter.db());
         if (database >= databaseCount) {
             throw new OperatorNeededException("Cannot copy the key '" + SnapshotInspector.displayName(key)
-                    + "' to database "
-                    + database + ": " + TargetCapabilities.missingDatabaseText(routing.isSharded(), databaseCount));
+                    + "' to database " + database + ": "
+                    + TargetCapabilities.missingDatabaseText(routing.isSharded(), databaseCount));
         }
-        int slot = routing.isSharded() ? KeySlot.of(key.data(), key.from(), key.length()) : 0;
+        int slot = routing.isSharded() ? key.slot() : 0;
         long expireAtMillis = splitter.expireAtMillis() < 0 ? -1 : mapExpiryMillis(key, splitter.expireAtMillis());
         SnapshotWriter writer = writer(routing.nodeOf(slot));
         RawValue value = splitter.value();
         if (moduleProbe != null && moduleProbe.unprobedType(value) != null) {
             SnapshotInspector.probeModuleType(splitter, conversion(), moduleProbe);
         }
-        // Not null if the value's type has field expiry times and these must be postponed, which requires re-encoding
-        // the value.
+        // Not null if the value has field expiry times that must be postponed, which requires re-encoding it.
         ProvisionalTimes provisional = FieldGrace.appliesTo(value.type()) ? provisionalFieldTimes : null;
         DryRunSink sink = dryRunSink;
         // The memory check, if there is one, may require that the value is written in pieces.
@@ -329,7 +329,7 @@ public final class SnapshotCopier {
             if (sink == null) {
                 writer.writeKey(database, slot, key, value, encoding, expireAtMillis);
             } else {
-                byte[] name = SnapshotInspector.copyBytes(key);
+                byte[] name = key.copy();
                 boolean isPlainString =
                         expireAtMillis < 0 && value.decodeString(SnapshotWriter.MAX_MSET_VALUE_BYTES) != null;
                 sink.onSnapshotValue(slot, database, name, conversion(), expireAtMillis, /* needsPieces= */ false);
@@ -347,9 +347,9 @@ public final class SnapshotCopier {
         }
         boolean fitsInOnePayload = mayWriteWhole && largeValues.fitsInOnePayload(writer.primary(), converted.length());
         if (sink != null) {
-            byte[] name = SnapshotInspector.copyBytes(key);
+            byte[] name = key.copy();
             if (fitsInOnePayload) {
-                sink.onWholeKeyWrite(slot, database, name, false, converted.length());
+                sink.onWholeKeyWrite(slot, database, name, /* isPlainString= */ false, converted.length());
             } else {
                 largeValues.dryRun(database, name, converted, sink);
             }
@@ -361,7 +361,7 @@ public final class SnapshotCopier {
             // slot 0, where it registers its temporary key. Flushing completes their batches and selects database 0.
             writer(routing.nodeOf(0)).flushAndAwait(value.startPosition());
             writer.flushAndAwait(value.startPosition());
-            DatabaseKey name = DatabaseKey.of(database, SnapshotInspector.copyBytes(key));
+            DatabaseKey name = DatabaseKey.of(database, key.copy());
             if (largeValues.put(
                     new LargeValueWriter.Write(name, converted, expireAtMillis, fitsInOnePayload), valueProgress)) {
                 return;
@@ -391,7 +391,7 @@ public final class SnapshotCopier {
         try {
             return keyExpiryMapper.applyAsLong(expireAtMillis);
         } catch (OperatorNeededException e) {
-            throw SnapshotInspector.errorForKey(splitter.db(), SnapshotInspector.copyBytes(key), e);
+            throw SnapshotInspector.errorForKey(splitter.db(), key.copy(), e);
         }
     }
 

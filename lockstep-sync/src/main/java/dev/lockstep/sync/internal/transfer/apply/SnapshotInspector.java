@@ -21,7 +21,6 @@ import dev.lockstep.format.internal.rdb.RestoreEncoding;
 import dev.lockstep.format.internal.rdb.SnapshotBytes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.util.Arrays;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.BiPredicate;
@@ -41,20 +40,13 @@ public final class SnapshotInspector {
         this.snapshot = snapshot;
     }
 
-    /**
-     * Whether this is a key in which a sync job (a copy) stores its own state. A snapshot has such keys if its server was that job's
-     * target.
-     */
+    /** A snapshot has metadata keys if its server was the target of a copy. */
     static boolean isMetadataKey(int database, RdbString key) {
-        return database == 0 && MetadataKeys.isMetadataKey(asBuffer(key));
-    }
-
-    private static ByteBuffer asBuffer(RdbString key) {
-        return ByteBuffer.wrap(key.data(), key.from(), key.length());
+        return database == 0 && MetadataKeys.isMetadataKey(key.view());
     }
 
     private RdbSplitter openCursor() {
-        return new RdbSplitter(snapshot, RdbSplitter.DEFAULT_WINDOW_BYTES, false);
+        return new RdbSplitter(snapshot, RdbSplitter.DEFAULT_WINDOW_BYTES, /* verifiesChecksum= */ false);
     }
 
     /** Passes each key and its database to the consumer. */
@@ -67,7 +59,7 @@ public final class SnapshotInspector {
         RdbSplitter cursor = openCursor();
         for (RdbSplitter.Item item = cursor.next(); item != RdbSplitter.Item.END; item = cursor.next()) {
             if (item == RdbSplitter.Item.KEY) {
-                consumer.accept(new DatabaseKey(cursor.db(), asBuffer(cursor.key())), cursor.expireAtMillis());
+                consumer.accept(new DatabaseKey(cursor.db(), cursor.key().view()), cursor.expireAtMillis());
             }
         }
     }
@@ -102,7 +94,8 @@ public final class SnapshotInspector {
             if (item == RdbSplitter.Item.FUNCTION) {
                 throw DumpPayload.librariesRefused(encoding);
             }
-            if (!isMetadataKey(cursor.db(), cursor.key()) && isSelected.test(cursor.db(), copyBytes(cursor.key()))) {
+            RdbString key = cursor.key();
+            if (!isMetadataKey(cursor.db(), key) && isSelected.test(cursor.db(), key.copy())) {
                 // The conversion is itself a check: it throws if the target cannot store the value.
                 probeModuleType(cursor, convert(cursor, target, allowedLosses), moduleProbe);
             }
@@ -118,7 +111,7 @@ public final class SnapshotInspector {
                 moduleProbe.probe(type, value);
             }
         } catch (OperatorNeededException e) {
-            throw errorForKey(cursor.db(), copyBytes(cursor.key()), e);
+            throw errorAt(cursor, e);
         }
     }
 
@@ -136,8 +129,7 @@ public final class SnapshotInspector {
                 warnings.accept("The files contain values of the module type '" + module
                         + "', so the target must have that module loaded");
             } else if (FieldGrace.appliesTo(cursor.value().type())) {
-                // A load postpones the expiry times of hash fields until it has finished. Called only to throw if that
-                // fails for this value.
+                // Throws if a load could not postpone the expiry times of its fields.
                 withFieldGrace(cursor, convert(cursor, cursor.facts().format(), Set.of()), fieldTimes);
             }
         }
@@ -150,12 +142,9 @@ public final class SnapshotInspector {
         try {
             return value.withFieldGrace(fieldTimes);
         } catch (OperatorNeededException e) {
-            throw errorForKey(cursor.db(), copyBytes(cursor.key()), e);
+            throw errorAt(cursor, e);
         } catch (RdbDamageException e) {
-            throw errorForKey(
-                    cursor.db(),
-                    copyBytes(cursor.key()),
-                    new OperatorNeededException("its value is corrupt: " + e.getMessage(), e));
+            throw errorAt(cursor, new OperatorNeededException("its value is corrupt: " + e.getMessage(), e));
         }
     }
 
@@ -165,8 +154,12 @@ public final class SnapshotInspector {
         try {
             return cursor.value().conversion(target, allowedLosses);
         } catch (OperatorNeededException e) {
-            throw errorForKey(cursor.db(), copyBytes(cursor.key()), e);
+            throw errorAt(cursor, e);
         }
+    }
+
+    private static OperatorNeededException errorAt(RdbSplitter cursor, OperatorNeededException cause) {
+        return errorForKey(cursor.db(), cursor.key().copy(), cause);
     }
 
     /** Adds the key's name to an error. Snapshot damage stays the direct cause, since a new snapshot may fix it. */
@@ -175,10 +168,6 @@ public final class SnapshotInspector {
                 "The key '" + KeyText.abbreviate(Staging.finalNameOf(key)) + "' (database " + database
                         + ") cannot be copied: " + cause.getMessage(),
                 cause.getCause() instanceof RdbDamageException damage ? damage : cause);
-    }
-
-    static byte[] copyBytes(RdbString key) {
-        return Arrays.copyOfRange(key.data(), key.from(), key.from() + key.length());
     }
 
     /** Describes a target error, naming the key whose value begins at this snapshot position. */
@@ -198,6 +187,6 @@ public final class SnapshotInspector {
     }
 
     static String displayName(RdbString key) {
-        return KeyText.abbreviate(Staging.finalNameOf(copyBytes(key)));
+        return KeyText.abbreviate(Staging.finalNameOf(key.copy()));
     }
 }

@@ -143,7 +143,7 @@ public final class SnapshotWriter {
         ByteBuf out = writeRestoreHead(batch.beginCommand(position), key, expireAtMillis, value.length());
         if (small) {
             value.writeTo((data, length) -> out.writeBytes(data, 0, length));
-            writeRestoreTail(out, expireAtMillis);
+            out.writeBytes(restoreTail(expireAtMillis));
             batch.endOverwrite(position);
             flushIfFull();
         } else {
@@ -154,7 +154,7 @@ public final class SnapshotWriter {
                 sentBytes[0] += length;
                 progress.onSent((double) sentBytes[0] / value.length());
             });
-            writeRestoreTail(batch.newTailBuffer(RESTORE_TAIL_WITH_TIME.length), expireAtMillis);
+            batch.newTailBuffer(RESTORE_TAIL_WITH_TIME.length).writeBytes(restoreTail(expireAtMillis));
             batch.endOverwrite(position);
             flush();
         }
@@ -163,7 +163,6 @@ public final class SnapshotWriter {
     /** Adds a command to the open batch, and sends the batch if it is full. */
     public void writeCommand(long position, int database, RespCommand command)
             throws RetryLaterException, InterruptedException {
-        primary.throttleKeys(1);
         bufferCommand(position, database, command);
         flushIfFull();
     }
@@ -171,14 +170,13 @@ public final class SnapshotWriter {
     /** As {@link #writeCommand}, for a script. Script errors are not fatal, and go to {@code errorHandler} on the event loop. */
     public void writeScript(long position, int database, RespCommand command, Consumer<Reply.Failure> errorHandler)
             throws RetryLaterException, InterruptedException {
-        primary.throttleKeys(1);
         bufferCommand(position, database, command);
         currentBatch(position).setLastCommandErrorHandler(errorHandler);
         flushIfFull();
     }
 
-    /** Adds a command to the open batch, without applying the rate limit or sending the batch. */
-    private void bufferCommand(long position, int database, RespCommand command) {
+    private void bufferCommand(long position, int database, RespCommand command) throws InterruptedException {
+        primary.throttleKeys(1);
         select(position, database);
         command.writeTo(currentBatch(position).beginCommand(position));
     }
@@ -213,10 +211,6 @@ public final class SnapshotWriter {
         return expireAtMillis < 0 ? RESTORE_TAIL : RESTORE_TAIL_WITH_TIME;
     }
 
-    private static void writeRestoreTail(ByteBuf out, long expireAtMillis) {
-        out.writeBytes(restoreTail(expireAtMillis));
-    }
-
     private void writeRestore(RdbString key, RawValue value, RestoreEncoding encoding, long expireAtMillis)
             throws IOException, InterruptedException, RetryLaterException {
         boolean isInMemory = value.isInMemory();
@@ -235,7 +229,7 @@ public final class SnapshotWriter {
             streamPayload(value.payload(encoding));
             out = batch.newTailBuffer(RESTORE_TAIL_WITH_TIME.length);
         }
-        writeRestoreTail(out, expireAtMillis);
+        out.writeBytes(restoreTail(expireAtMillis));
         batch.endOverwrite(value.startPosition());
         if (!isInMemory) {
             flush(); // other commands may use this connection as soon as the next key has been read
@@ -260,7 +254,6 @@ public final class SnapshotWriter {
         }
     }
 
-    /** Restores function libraries. */
     void writeFunctions(RawValue value, RestoreEncoding encoding) throws IOException {
         ByteBuf out = currentBatch(value.startPosition()).beginCommand(value.startPosition());
         Resp.writeHeader(out, '*', 4);

@@ -23,6 +23,11 @@ public record TargetCommand(int database, RespCommand args, ExpectedReply expect
         }
     }
 
+    /** A command whose reply proves nothing, unless it is an error. */
+    static TargetCommand withAnyReply(int database, RespCommand args) {
+        return new TargetCommand(database, args, ExpectedReply.ANY);
+    }
+
     public int sizeBytes() {
         return args.totalBytes();
     }

@@ -53,13 +53,10 @@ public final class ValueWriter {
     private record Write(DatabaseKey key, TargetNode primary, RespCommand command, boolean unlinksFirst) {
 
         List<RespCommand> commands() {
-            return unlinksFirst
-                    ? List.of(
-                            RespCommand.of("MULTI"),
-                            RespCommand.of(ascii("UNLINK"), key.bytes()),
-                            command,
-                            RespCommand.of("EXEC"))
-                    : List.of(command);
+            if (!unlinksFirst) {
+                return List.of(command);
+            }
+            return List.of(RespCommand.MULTI, RespCommand.of(ascii("UNLINK"), key.bytes()), command, RespCommand.EXEC);
         }
     }
 
@@ -67,7 +64,6 @@ public final class ValueWriter {
     private final TargetAccess targetAccess;
     private final CopyOptions options;
     private final Consumer<String> warnings;
-    /** Builds values that are too large for one RESTORE under a temporary key, with several commands. */
     private final LargeValueWriter largeValues;
 
     /** The keys to which this writer has last given a large value. */
@@ -112,18 +108,15 @@ public final class ValueWriter {
             if (tryPutInPieces(value, command, progress.apply(i))) {
                 continue;
             }
-            Write write = new Write(
-                    value.key(),
-                    target.nodeOf(KeySlot.of(value.key().bytes())),
-                    command,
-                    mayReplaceLarge
-                            && value.payload() != null
-                            && !DumpPayload.mayNeedModule(command.view(3))
-                            && largeValues.optionalCommands().unlinksBeforeOverwrite());
+            TargetNode primary = target.nodeOf(KeySlot.of(value.key().bytes()));
+            boolean unlinksFirst = mayReplaceLarge
+                    && value.payload() != null
+                    && !DumpPayload.mayNeedModule(command.view(3))
+                    && largeValues.optionalCommands().unlinksBeforeOverwrite();
             byDatabase
                     .computeIfAbsent(value.key().database(), _ -> new ArrayList<>())
-                    .add(write);
-            bytes += write.command().totalBytes();
+                    .add(new Write(value.key(), primary, command, unlinksFirst));
+            bytes += command.totalBytes();
             if (bytes >= MAX_BATCH_BYTES) {
                 send(byDatabase);
                 byDatabase.clear();
@@ -171,13 +164,12 @@ public final class ValueWriter {
                                 .trackLargeWrite(write.key(), write.command().totalBytes()));
             }
         }
-        batches.forEach((primary, batch) -> pendingReplies.put(
-                primary,
-                primary.connection()
-                        .sendAll(batch.stream()
-                                .<RespCommand>mapMulti(
-                                        (write, commands) -> write.commands().forEach(commands))
-                                .toList())));
+        batches.forEach((primary, batch) -> {
+            List<RespCommand> commands = new ArrayList<>();
+            Consumer<RespCommand> add = commands::add;
+            batch.forEach(write -> write.commands().forEach(add));
+            pendingReplies.put(primary, primary.connection().sendAll(commands));
+        });
         for (Map.Entry<TargetNode, List<Write>> batch : batches.entrySet()) {
             TargetNode primary = batch.getKey();
             List<Reply> replies = primary.connection().awaitAll(Objects.requireNonNull(pendingReplies.get(primary)));
@@ -193,7 +185,8 @@ public final class ValueWriter {
 
     private static void requireSuccess(Write write, Reply reply) throws RetryLaterException {
         // The RESTORE is the last command of its transaction.
-        if ((reply instanceof Reply.Many ? reply.element(1) : reply) instanceof Reply.Failure failure) {
+        Reply result = reply instanceof Reply.Many ? reply.element(1) : reply;
+        if (result instanceof Reply.Failure failure) {
             throw failure.toRetryOrThrow(
                     Message.of(
                             "sync.target.key-rejected",
@@ -212,10 +205,9 @@ public final class ValueWriter {
         if (payload == null) {
             return RespCommand.of(ascii("UNLINK"), key);
         }
-        byte[] expiryArg = ascii(Long.toString(Math.max(0, value.expireAtMillis())));
         try {
             byte[] converted = DumpPayload.forTarget(payload, targetAccess.format(), options.allowedLosses, warnings);
-            return RespCommand.of(ascii("RESTORE"), key, expiryArg, converted, ascii("REPLACE"), ascii("ABSTTL"));
+            return RespCommand.restore(key, value.expireAtMillis(), converted);
         } catch (OperatorNeededException e) {
             throw new OperatorNeededException("The " + value.key() + " cannot be copied: " + e.getMessage(), e);
         }

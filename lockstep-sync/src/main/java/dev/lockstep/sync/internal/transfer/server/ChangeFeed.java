@@ -57,7 +57,7 @@ public final class ChangeFeed implements AutoCloseable {
     private volatile boolean notifiesDisconnect;
 
     // Confined to the event loop.
-    private final ReplyDecoder decoder = new ReplyDecoder(MAX_KEY_BYTES, true);
+    private final ReplyDecoder decoder = new ReplyDecoder(MAX_KEY_BYTES, /* resp3= */ true);
     private final ArrayDeque<CompletableFuture<Reply>> unanswered = new ArrayDeque<>();
     private boolean streaming;
     private @Nullable Message closeReason;
@@ -93,12 +93,8 @@ public final class ChangeFeed implements AutoCloseable {
      */
     public static ChangeFeed events(ServerAccess access, NodeAddress node, Listener listener)
             throws RetryLaterException, InterruptedException {
-        return open(
-                connector(access, node),
-                node,
-                access.deployment().timeout(),
-                listener,
-                "PSUBSCRIBE " + EVENT_CHANNEL_PREFIX + "*__:*");
+        String subscribe = "PSUBSCRIBE " + EVENT_CHANNEL_PREFIX + "*__:*";
+        return open(connector(access, node), node, access.deployment().timeout(), listener, subscribe);
     }
 
     private static Connector connector(ServerAccess access, NodeAddress node) {
@@ -109,7 +105,7 @@ public final class ChangeFeed implements AutoCloseable {
             Connector connector, NodeAddress node, Duration timeout, Listener listener, String... commands)
             throws RetryLaterException, InterruptedException {
         CompletableFuture<Message> disconnect = new CompletableFuture<>();
-        var opening = connector.open(disconnect::complete);
+        CompletableFuture<ServerLink> opening = connector.open(disconnect::complete);
         boolean started = false;
         try {
             ServerLink link = ServerAccess.await(opening, node, timeout);

@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.transfer.server;
 import java.util.HashMap;
 import java.util.Map;
 
-/** Reads one line of {@code CLIENT LIST}. */
+/** Reads a line of {@code name=value} words, such as one of {@code CLIENT LIST}. */
 public final class ClientLine {
 
     private ClientLine() {}

@@ -30,16 +30,10 @@ public record DeploymentIdentity(Deployment.Mode mode, String name, Set<String> 
         Deployment deployment = access.deployment();
         Stream<String> servers = access.isSharded()
                 ? NodeLine.parseAll(clusterNodes).stream().map(NodeLine::id)
-                : access.shards().stream()
-                        .flatMap(shard -> shard.nodes())
-                        .map(Node::address)
-                        .map(String::valueOf);
+                : access.nodes().map(Node::address).map(String::valueOf);
+        String name = deployment.mode() == Deployment.Mode.SENTINEL ? deployment.primaryName() : null;
         return new DeploymentIdentity(
-                deployment.mode(),
-                deployment.mode() == Deployment.Mode.SENTINEL
-                        ? Objects.requireNonNullElse(deployment.primaryName(), "")
-                        : "",
-                servers.collect(Collectors.toSet()));
+                deployment.mode(), Objects.requireNonNullElse(name, ""), servers.collect(Collectors.toSet()));
     }
 
     /** The seed addresses and the primary's name that the user has configured. They stay the same when all servers are replaced. */

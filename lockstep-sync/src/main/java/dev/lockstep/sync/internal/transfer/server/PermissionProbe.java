@@ -104,21 +104,20 @@ public record PermissionProbe(ServerConnection server) {
     /** The replies to {@code ACL DRYRUN} of these commands, in one round trip; none if the server refuses that. */
     public List<Reply> dryRunAll(String user, List<RespCommand> commands)
             throws RetryLaterException, InterruptedException {
-        return "OK"
-                        .equals(server.callOrError(dryRun(user, RespCommand.of("PING")))
-                                .string())
-                ? server.callAll(
-                        commands.stream().map(command -> dryRun(user, command)).toList())
-                : List.of();
+        Reply trial = server.callOrError(dryRun(user, RespCommand.of("PING")));
+        if (!"OK".equals(trial.string())) {
+            return List.of();
+        }
+        return server.callAll(
+                commands.stream().map(command -> dryRun(user, command)).toList());
     }
 
     /** The refusal in a reply of {@link #queueAll} or {@link #dryRunAll}; null if the command is permitted. */
     public static @Nullable String refusalIn(Reply reply) {
         String text = textOf(reply);
-        return UNUSABLE_COMMAND.matcher(text).find()
-                        || UNKNOWN_COMMAND.matcher(text).find()
-                ? text
-                : null;
+        boolean isRefusal = UNUSABLE_COMMAND.matcher(text).find()
+                || UNKNOWN_COMMAND.matcher(text).find();
+        return isRefusal ? text : null;
     }
 
     private boolean beginTransaction() throws RetryLaterException, InterruptedException {

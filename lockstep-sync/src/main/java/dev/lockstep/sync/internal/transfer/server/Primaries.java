@@ -39,8 +39,14 @@ public final class Primaries<K, C extends Primaries.Connection> implements Itera
     /** Returns the removed connections, without closing them. */
     public List<C> removeIf(BiPredicate<K, C> condition) {
         List<C> removed = new ArrayList<>();
-        if (byKey.entrySet()
-                .removeIf(entry -> condition.test(entry.getKey(), entry.getValue()) && removed.add(entry.getValue()))) {
+        byKey.entrySet().removeIf(entry -> {
+            boolean matches = condition.test(entry.getKey(), entry.getValue());
+            if (matches) {
+                removed.add(entry.getValue());
+            }
+            return matches;
+        });
+        if (!removed.isEmpty()) {
             all = List.copyOf(byKey.values());
         }
         return removed;

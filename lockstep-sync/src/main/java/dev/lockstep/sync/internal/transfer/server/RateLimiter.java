@@ -1,14 +1,14 @@
 package dev.lockstep.sync.internal.transfer.server;
 
+import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /** Limits a rate per second, by making the caller wait. Thread-safe. */
 public final class RateLimiter {
 
     private static final long NANOS_PER_SECOND = 1_000_000_000;
-    private static final long NANOS_PER_MILLI = 1_000_000;
     /** A shorter sleep would overshoot, so the wait is postponed to a later call. */
-    private static final long MIN_SLEEP_NANOS = 5 * NANOS_PER_MILLI;
+    private static final long MIN_SLEEP_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
     private static final long BURSTS_PER_SECOND = 10;
 
@@ -27,7 +27,7 @@ public final class RateLimiter {
     public void acquire(long permits) throws InterruptedException {
         long waitNanos = reserve(permits);
         if (waitNanos >= MIN_SLEEP_NANOS) {
-            Thread.sleep(waitNanos / NANOS_PER_MILLI, (int) (waitNanos % NANOS_PER_MILLI));
+            TimeUnit.NANOSECONDS.sleep(waitNanos);
         }
     }
 

@@ -22,6 +22,8 @@ final class ReplyDecoder {
     private static final int MAX_DEPTH = 32;
     private static final int FIRST_BUFFER_BYTES = 16 << 10;
 
+    private static final byte[] OK = "+OK".getBytes(StandardCharsets.US_ASCII);
+    private static final byte[] QUEUED = "+QUEUED".getBytes(StandardCharsets.US_ASCII);
     private static final long OK_LINE = packed("+OK\r\n");
     private static final long QUEUED_PREFIX = packed("+QUEUED\r");
     private static final long DIGIT_LINE = packed(":\0\r\n");
@@ -191,10 +193,10 @@ final class ReplyDecoder {
     }
 
     private Reply status(int end) {
-        if (lineIs("+OK", end)) {
+        if (lineIs(OK, end)) {
             return Reply.Status.OK;
         }
-        return lineIs("+QUEUED", end) ? Reply.Status.QUEUED : new Reply.Status(text(end));
+        return lineIs(QUEUED, end) ? Reply.Status.QUEUED : new Reply.Status(text(end));
     }
 
     private @Nullable Reply beginBulk(int length) {
@@ -222,16 +224,8 @@ final class ReplyDecoder {
         return malformed(String.format("a reply that begins with the byte 0x%02x", line[0]));
     }
 
-    private boolean lineIs(String text, int end) {
-        if (end != text.length()) {
-            return false;
-        }
-        for (int i = 0; i < end; i++) {
-            if (line[i] != text.charAt(i)) {
-                return false;
-            }
-        }
-        return true;
+    private boolean lineIs(byte[] expected, int end) {
+        return Arrays.equals(line, 0, end, expected, 0, expected.length);
     }
 
     private String text(int end) {

@@ -20,6 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -112,12 +113,8 @@ public final class ServerAccess implements AutoCloseable {
             Node lost = new Node(deployment.seeds().getFirst(), null, null, false, "lost", version, false);
             shards.add(new Shard(name, List.of(), 0, null, List.of(lost)));
         });
-        return onNewLoops(
-                deployment,
-                new Lost(new Topology(0, shards)),
-                new DeadPrimaryDisconnector(),
-                "lockstep-source",
-                () -> {});
+        State state = new Lost(new Topology(0, shards));
+        return onNewLoops(deployment, state, new DeadPrimaryDisconnector(), "lockstep-source", () -> {});
     }
 
     /**
@@ -178,6 +175,17 @@ public final class ServerAccess implements AutoCloseable {
                 .orElse(null);
     }
 
+    /** Null if there is no such shard, or it has no primary. */
+    public @Nullable Node primaryOf(String shardName) {
+        Shard shard = shard(shardName);
+        return shard == null ? null : shard.primary();
+    }
+
+    /** The primaries and replicas of all shards. */
+    public Stream<Node> nodes() {
+        return shards().stream().flatMap(Shard::nodes);
+    }
+
     /** Null unless the topology lists this node as a primary. */
     public @Nullable Shard shardOf(NodeAddress primary) {
         return shards().stream()
@@ -218,9 +226,7 @@ public final class ServerAccess implements AutoCloseable {
 
     /** Closes the connections to the nodes that do not answer, so that nobody waits for their timeouts. */
     public void disconnectUnreachable() {
-        shards().stream()
-                .flatMap(Shard::nodes)
-                .filter(node -> !node.reachable())
+        nodes().filter(node -> !node.reachable())
                 .forEach(node -> disconnector.close(node.address(), Message.of("sync.link.unreachable")));
     }
 
@@ -330,7 +336,7 @@ public final class ServerAccess implements AutoCloseable {
         return new ServerLinkOpener(RoundTripTime.withWanTimeouts(deployment));
     }
 
-    /** Returns the next event loop, round-robin. */
+    /** Each loop in turn. */
     public EventLoop nextLoop() {
         return loops.next();
     }

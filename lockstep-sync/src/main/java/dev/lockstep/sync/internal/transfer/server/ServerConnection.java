@@ -27,9 +27,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ServerConnection implements Primaries.Connection {
 
-    private static final RespCommand MULTI = RespCommand.of("MULTI");
-    private static final RespCommand EXEC = RespCommand.of("EXEC");
-
     /** How many times per timeout {@link #awaitAll} checks whether any bytes were sent or received. */
     private static final int PROGRESS_CHECKS = 10;
 
@@ -98,6 +95,13 @@ public final class ServerConnection implements Primaries.Connection {
         return reply;
     }
 
+    /** Throws if the reply is an error that a retry may not get. Other errors are left to the caller. */
+    public void throwIfTransient(Reply reply, RespCommand command) throws RetryLaterException {
+        if (reply instanceof Reply.Failure failure && failure.isTransient()) {
+            requireSuccess(failure, command);
+        }
+    }
+
     /**
      * Advice for a NOPERM error. None if a discarded transaction gives NOPERM as its reason: the missing permission may be that of another
      * command.
@@ -121,6 +125,11 @@ public final class ServerConnection implements Primaries.Connection {
 
     public Reply call(String... args) throws RetryLaterException, InterruptedException {
         return call(RespCommand.of(args));
+    }
+
+    /** The value of a string key; null if there is none. */
+    public @Nullable String get(String key) throws RetryLaterException, InterruptedException {
+        return call("GET", key).string();
     }
 
     /** Sends a command and waits for its reply, which may be an error. */
@@ -195,6 +204,11 @@ public final class ServerConnection implements Primaries.Connection {
         return replies;
     }
 
+    /** Runs commands in one round trip. It throws each error as {@link #await} does. */
+    public List<Reply> callAllOrThrow(List<RespCommand> commands) throws RetryLaterException, InterruptedException {
+        return callInDatabase(0, commands, _ -> false);
+    }
+
     /** Runs commands in a database, in one round trip. It throws each error as {@link #await} does, unless that is tolerated. */
     public List<Reply> callInDatabase(int database, List<RespCommand> commands, Predicate<Reply.Failure> tolerated)
             throws RetryLaterException, InterruptedException {
@@ -217,13 +231,13 @@ public final class ServerConnection implements Primaries.Connection {
     /** Runs commands in one transaction, and returns their replies. It throws each error as {@link #await} does. */
     public List<Reply> callInTransaction(RespCommand... commands) throws RetryLaterException, InterruptedException {
         List<CompletableFuture<Reply>> queued = new ArrayList<>();
-        queued.add(send(MULTI));
+        queued.add(send(RespCommand.MULTI));
         for (RespCommand command : commands) {
             queued.add(send(command));
         }
-        List<Reply> replies = call(EXEC).elements();
+        List<Reply> replies = call(RespCommand.EXEC).elements();
         for (CompletableFuture<Reply> each : queued) {
-            await(each, EXEC);
+            await(each, RespCommand.EXEC);
         }
         for (int i = 0; i < replies.size(); i++) {
             requireSuccess(replies.get(i), commands[i]);

@@ -85,7 +85,7 @@ public record ServerFacts(
     }
 
     public boolean mayHaveClusterDatabases() {
-        ServerVersion version = ServerVersion.of(info);
+        ServerVersion version = version();
         return version.isValkey() && version.atLeast(9, 0);
     }
 
@@ -107,16 +107,16 @@ public record ServerFacts(
         return Keyspace.totalKeys(Keyspace.of(info));
     }
 
-    /** Its product and version. */
     public ServerVersion version() {
         return ServerVersion.of(info);
     }
 
     /** How much of the replication backlog is not allocated yet. Since Redis 7.0 it is allocated as it fills. */
     public long unallocatedBacklogBytes() {
-        return number("repl_backlog_active") == 1
-                        && !text("mem_replication_backlog").isEmpty()
-                ? Math.max(0, number("repl_backlog_size") - number("mem_replication_backlog"))
-                : 0;
+        if (number("repl_backlog_active") != 1
+                || text("mem_replication_backlog").isEmpty()) {
+            return 0;
+        }
+        return Math.max(0, number("repl_backlog_size") - number("mem_replication_backlog"));
     }
 }

@@ -33,6 +33,7 @@ import java.io.IOException;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -130,11 +131,8 @@ public final class ServerLinkOpener {
                         ServerLink link = new ServerLink(channel, node, attempt, System::nanoTime, pacer);
                         channel.pipeline().addLast(link.handler());
                         link.whenReady(() -> {
-                            channel.eventLoop()
-                                    .schedule(
-                                            () -> attempt.timeOut(link, timeoutMillis),
-                                            timeoutMillis,
-                                            TimeUnit.MILLISECONDS);
+                            Runnable timeOut = () -> attempt.timeOut(link, timeoutMillis);
+                            channel.eventLoop().schedule(timeOut, timeoutMillis, TimeUnit.MILLISECONDS);
                             logIn(link, name, attempt);
                         });
                     }
@@ -142,11 +140,8 @@ public final class ServerLinkOpener {
                 .connect(node.host(), node.port())
                 .addListener(connected -> {
                     if (!connected.isSuccess()) {
-                        attempt.fail(Message.of(
-                                "sync.server.unreachable",
-                                node,
-                                connectFailure(connected.cause()),
-                                NameResolver.describe(node)));
+                        Message reason = connectFailure(connected.cause());
+                        attempt.fail(Message.of("sync.server.unreachable", node, reason, NameResolver.describe(node)));
                     }
                 });
         return attempt.result;
@@ -259,7 +254,7 @@ public final class ServerLinkOpener {
         }
 
         private boolean succeeded() {
-            return result.isDone() && !result.isCompletedExceptionally();
+            return result.state() == Future.State.SUCCESS;
         }
     }
 }

@@ -4,7 +4,6 @@ import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.Shard;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -66,7 +65,7 @@ public final class WriteBlock {
     /** Why a reachable server cannot be closed; null if all can. Changes nothing. */
     public static @Nullable String findRefusal(ServerAccess deployment)
             throws RetryLaterException, InterruptedException {
-        for (Node node : nodesOf(deployment)) {
+        for (Node node : deployment.nodes().toList()) {
             if (node.reachable()) {
                 try (ServerConnection server = deployment.probe(node.address())) {
                     // Only a server that would take a number complains of this value. Some services answer OK to
@@ -94,7 +93,7 @@ public final class WriteBlock {
      */
     public void impose() throws RetryLaterException, InterruptedException {
         List<NodeAddress> primaries = deployment.primaries();
-        for (Node node : nodesOf(deployment)) {
+        for (Node node : deployment.nodes().toList()) {
             boolean isPrimary = primaries.contains(node.address());
             if (isPrimary || node.reachable()) {
                 try (ServerConnection server = deployment.probe(node.address())) {
@@ -125,7 +124,7 @@ public final class WriteBlock {
     public List<NodeAddress> persist() throws InterruptedException {
         mayBePersisted = true;
         List<NodeAddress> open = new ArrayList<>();
-        for (Node node : nodesOf(deployment)) {
+        for (Node node : deployment.nodes().toList()) {
             if (!node.reachable() || !persist(node.address())) {
                 open.add(node.address());
             }
@@ -165,7 +164,7 @@ public final class WriteBlock {
         List<NodeAddress> primaries = deployment.primaries();
         List<NodeAddress> reopened = new ArrayList<>();
         List<String> warnings = new ArrayList<>();
-        for (Node node : nodesOf(deployment)) {
+        for (Node node : deployment.nodes().toList()) {
             try (ServerConnection server = deployment.probe(node.address())) {
                 if (reopen(server)) {
                     reopened.add(node.address());
@@ -196,10 +195,6 @@ public final class WriteBlock {
         }
         write(server, MIN_REPLICAS, minReplicas % BASE);
         return true;
-    }
-
-    private static List<Node> nodesOf(ServerAccess deployment) {
-        return deployment.shards().stream().flatMap(Shard::nodes).toList();
     }
 
     private static long read(ServerConnection server, String name) throws RetryLaterException, InterruptedException {
