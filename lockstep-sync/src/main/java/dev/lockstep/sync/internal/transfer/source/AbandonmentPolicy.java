@@ -43,9 +43,12 @@ final class AbandonmentPolicy {
         // A flush is a clean-up, and does not show which server the application uses.
         long maxIdleNanos = followed == Activity.WRITTEN ? SETTLE_NANOS : MAX_IDLE_NANOS;
         abandoned &= nowNanos - uriWrittenAtNanos < maxIdleNanos && nowNanos - uriAnsweredAtNanos < SETTLE_NANOS;
-        flushedAtNanos = followed == Activity.FLUSHED ? nowNanos : flushedAtNanos;
+        if (followed == Activity.FLUSHED) {
+            flushedAtNanos = nowNanos;
+            flushed = true;
+        }
         // A flush is remembered while the server is abandoned, and otherwise for SETTLE_NANOS.
-        flushed = (flushed || followed == Activity.FLUSHED) && (abandoned || nowNanos - flushedAtNanos < SETTLE_NANOS);
+        flushed &= abandoned || nowNanos - flushedAtNanos < SETTLE_NANOS;
     }
 
     boolean isAbandoned() {

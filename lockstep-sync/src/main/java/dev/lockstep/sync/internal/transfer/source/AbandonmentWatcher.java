@@ -39,9 +39,8 @@ public final class AbandonmentWatcher implements AutoCloseable {
         final NodeAddress followed;
         /** Declares the followed server abandoned if the former primary gets client writes, and remembers whether it was flushed since. */
         final AbandonmentPolicy policy = new AbandonmentPolicy();
-        /** Detects client writes and flushes from INFO counters. The null means that no earlier run ID is known. */
-        final WriteProbe followedProbe = new WriteProbe(connections, null);
-        /** The same probe for the former primary, which the source URI names. */
+        final WriteProbe followedProbe = new WriteProbe(connections, /* runId= */ null);
+        /** For the former primary, which the source URI names. */
         final WriteProbe uriProbe;
 
         PrimaryPair(NodeAddress uriServer, NodeAddress followed) {
@@ -127,9 +126,12 @@ public final class AbandonmentWatcher implements AutoCloseable {
 
     /** Checks both cases, and updates {@code problem}. */
     private synchronized void poll() throws InterruptedException {
-        Shard shard = isStandalone() ? source.shards().getFirst() : null;
-        Node followed = shard == null ? null : shard.primary();
-        if (shard == null || followed == null) {
+        if (!isStandalone()) {
+            return;
+        }
+        Shard shard = source.shards().getFirst();
+        Node followed = shard.primary();
+        if (followed == null) {
             return; // the verdict stands until the next primary is known
         }
         List<Node> formerPrimaries = formerPrimaries(shard, followed);

@@ -63,19 +63,14 @@ public record ChangeDetection(Kind kind, boolean certain, String fallbackReason)
             try (ServerConnection probe = source.probe(node)) {
                 String flags = probe.setting(SETTING);
                 if (flags != null && !enablesAllEvents(flags)) {
-                    return new ChangeDetection(
-                            Kind.NONE,
-                            false,
-                            noTracking + ", and the source's notify-keyspace-events is '" + flags
-                                    + "' but must include E and A");
+                    String noEvents = "the source's notify-keyspace-events is '" + flags + "' but must include E and A";
+                    return new ChangeDetection(Kind.NONE, false, noTracking + ", and " + noEvents);
                 }
                 certain &= flags != null;
             }
-            String noEvents = CommandProbe.findRefusal(
-                    source,
-                    node,
-                    "PSUBSCRIBE",
-                    () -> ChangeFeed.events(source, node, IGNORE).close());
+            CommandProbe.Attempt subscribe =
+                    () -> ChangeFeed.events(source, node, IGNORE).close();
+            String noEvents = CommandProbe.findRefusal(source, node, "PSUBSCRIBE", subscribe);
             if (noEvents != null) {
                 return new ChangeDetection(Kind.NONE, false, noTracking + ", and " + noEvents);
             }
@@ -87,11 +82,9 @@ public record ChangeDetection(Kind kind, boolean certain, String fallbackReason)
     public static @Nullable String trackingRefusal(ServerAccess access, List<NodeAddress> primaries)
             throws RetryLaterException, InterruptedException {
         for (NodeAddress node : primaries) {
-            String refusal = CommandProbe.findRefusal(
-                    access,
-                    node,
-                    "HELLO 3 or CLIENT TRACKING",
-                    () -> ChangeFeed.tracking(access, node, IGNORE).close());
+            CommandProbe.Attempt track =
+                    () -> ChangeFeed.tracking(access, node, IGNORE).close();
+            String refusal = CommandProbe.findRefusal(access, node, "HELLO 3 or CLIENT TRACKING", track);
             if (refusal != null) {
                 return refusal;
             }

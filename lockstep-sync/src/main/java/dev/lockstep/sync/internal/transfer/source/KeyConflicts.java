@@ -41,7 +41,7 @@ public final class KeyConflicts {
                 .toList());
         Set<String> conflicts = new LinkedHashSet<>();
         while (!unscanned.isEmpty()) {
-            int database = unscanned.remove(/* index */ 0);
+            int database = unscanned.removeFirst();
             List<Integer> merged = selection.mergedWith(database).stream()
                     .filter(unscanned::contains)
                     .toList();
@@ -81,15 +81,13 @@ public final class KeyConflicts {
     /** Those of these keys that exist in a database. */
     public static List<byte[]> existingKeys(ServerConnection node, int database, List<byte[]> keys)
             throws RetryLaterException, InterruptedException {
+        List<RespCommand> queries =
+                keys.stream().map(key -> RespCommand.of(ascii("EXISTS"), key)).toList();
         List<byte[]> existing = new ArrayList<>();
         if (!keys.isEmpty()) {
             // A server of a cluster answers with a redirection if it has given the key's slot away.
-            List<Reply> replies = node.callInDatabase(
-                    database,
-                    keys.stream()
-                            .map(key -> RespCommand.of(ascii("EXISTS"), key))
-                            .toList(),
-                    error -> error.code().isRedirect());
+            List<Reply> replies =
+                    node.callInDatabase(database, queries, error -> error.code().isRedirect());
             for (int i = 0; i < keys.size(); i++) {
                 if (replies.get(i).number(0) > 0) {
                     existing.add(keys.get(i));

@@ -10,7 +10,6 @@ import dev.lockstep.sync.internal.transfer.spool.PollsFile;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
-import dev.lockstep.topology.Shard;
 import io.netty.channel.EventLoop;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -121,8 +120,7 @@ public final class PrimaryPoller implements AutoCloseable {
         }
         loop.schedule(this::tick, INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
         idleTicks++;
-        Shard current = source.shard(shard);
-        Node primary = current == null ? null : current.primary();
+        Node primary = source.primaryOf(shard);
         if (primary != null && primary.version() != null) {
             serverVersion = primary.version();
         }
@@ -181,7 +179,8 @@ public final class PrimaryPoller implements AutoCloseable {
                 }
             });
         }
-        if (file == null || !source.isSharded()) {
+        boolean pollsSlots = file != null && source.isSharded();
+        if (!pollsSlots) {
             open.sendCommand(INFO, info -> onReplies(open, info, null, sentNanos, serverMillis[0]));
         } else {
             Reply[] info = {Reply.Nil.NIL};
@@ -206,11 +205,11 @@ public final class PrimaryPoller implements AutoCloseable {
 
     private boolean recordSlots(Position position, long sentNanos, Reply nodes) {
         String text = nodes.string();
-        if (text == null || nodes instanceof Reply.Failure) {
+        if (text == null) {
             return false;
         }
-        extraIntervalMillis = Math.min(
-                INTERVAL_MILLIS, Math.max(MIN_EXTRA_INTERVAL_MILLIS, text.length() / MAX_EXTRA_BYTES_PER_MILLI));
+        extraIntervalMillis =
+                Math.clamp(text.length() / MAX_EXTRA_BYTES_PER_MILLI, MIN_EXTRA_INTERVAL_MILLIS, INTERVAL_MILLIS);
         try {
             if (polls.slots().record(position, sentNanos, text)) {
                 pollSoon(); // a promotion cannot order the writes that follow the last poll

@@ -76,8 +76,7 @@ public final class PrimaryTimeline {
         long serverMillis = sample.serverMillis();
         // Higher offsets were lost in a failover or a restart.
         NavigableMap<Long, Span> replaced = spansByOffset.tailMap(position.offset(), true);
-        Sample first =
-                new Sample(position, stalledSinceNanos == null ? sample.sentNanos() : stalledSinceNanos, serverMillis);
+        Sample first = stalledSinceNanos == null ? sample : new Sample(position, stalledSinceNanos, serverMillis);
         if (!replaced.isEmpty()) {
             Sample earlier = replaced.firstEntry().getValue().first();
             first = earlier.position().equals(position)

@@ -4,6 +4,7 @@ import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.ErrorReplyException;
 import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.transfer.server.PsyncName;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.ServerLink;
 import dev.lockstep.sync.internal.transfer.spool.Disk;
@@ -97,10 +98,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
 
     private int ticksDetached;
     private boolean saveFailed;
-    /**
-     * FIT if the node sends its shard's stream, BRANCHED if it has split off from the primary, FOREIGN if it follows a former primary or a
-     * server outside the shard.
-     */
+    /** Whether the node sends its shard's stream, by its INFO just before PSYNC. */
     private ReplicaFitness fitness = ReplicaFitness.FIT;
     /** Why this replica's keys may differ from its primary's; null if nothing suggests that. */
     private @Nullable String keyMismatchReason;
@@ -267,11 +265,10 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         } else if (leaveIfKeysMayDiffer()) {
             return;
         }
-        // psyncName() builds the command, which a service may have renamed. "? -1" requests a snapshot.
-        var psync = settings.psyncName().forNode(node);
+        PsyncName psync = settings.psyncName().forNode(node);
         RespCommand command;
         if (resumed == null) {
-            command = psync.command("?", "-1");
+            command = psync.command("?", "-1"); // requests a snapshot
             owner.setState(new SourceState.Copying()); // a diskless source replies only when it starts the snapshot
         } else {
             command = psync.command(resumed.replicationId(), Long.toString(resumed.endOffset() + 1));
@@ -320,9 +317,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
     public void onFullResync(String replicationId, long offset) throws IOException {
         // Only a replica's ID must be unchanged since INFO: a primary without a backlog creates a new ID for its first
         // replica.
-        if (serverInfo != null
-                && serverInfo.role() == Role.REPLICA
-                && !replicationId.equals(serverInfo.position().replicationId())) {
+        if (isReplica() && hasIdChanged(replicationId)) {
             close(Message.of("sync.psync.id-changed"));
             return;
         }
@@ -349,13 +344,20 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         listener.onFullCopyStarted(newGeneration, before, node, reason);
     }
 
+    private boolean isReplica() {
+        return serverInfo != null && serverInfo.role() == Role.REPLICA;
+    }
+
+    private boolean hasIdChanged(String replicationId) {
+        return serverInfo != null && !replicationId.equals(serverInfo.position().replicationId());
+    }
+
     private Generation generation() {
-        Generation current = generation;
-        if (current == null) {
+        if (generation == null) {
             throw new OperatorNeededException(
                     "the server replied to PSYNC with +CONTINUE, but no partial resync was requested");
         }
-        return current;
+        return generation;
     }
 
     private SnapshotFile snapshot() {
@@ -387,13 +389,11 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
     @Override
     public void onContinue(String replicationId) throws IOException {
         Generation current = generation();
-        if (serverInfo != null
-                && !replicationId.isEmpty()
-                && !replicationId.equals(serverInfo.position().replicationId())) {
-            close(Message.of("sync.psync.id-changed")); // so it may lack what the target holds
-            return;
-        }
         if (!replicationId.isEmpty()) {
+            if (hasIdChanged(replicationId)) {
+                close(Message.of("sync.psync.id-changed")); // so it may lack what the target holds
+                return;
+            }
             current.switchReplicationId(replicationId);
         }
         startStreaming(
@@ -405,11 +405,8 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
     /** @param serverOffset how much of the stream the server had written before this connection was made */
     private void startStreaming(Generation current, long serverOffset) {
         // Arrival times are recorded to interpret the relative TTLs that Redis before 7.0 replicates.
-        current.arrivals()
-                .onConnected(
-                        current.endOffset(),
-                        serverOffset,
-                        settings.wallClockMillis().getAsLong());
+        long nowMillis = settings.wallClockMillis().getAsLong();
+        current.arrivals().onConnected(current.endOffset(), serverOffset, nowMillis);
         stage = Stage.STREAM;
         owner.nodes().clearAvoided();
         link().paceStreamReads();
@@ -431,8 +428,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
     }
 
     private void acknowledge(Generation current) {
-        boolean isReplica = serverInfo != null && serverInfo.role() == Role.REPLICA;
-        String offset = isReplica ? Long.toString(current.endOffset()) : "0";
+        String offset = isReplica() ? Long.toString(current.endOffset()) : "0";
         ByteBuf request = link().buffer(64);
         RespCommand.of("REPLCONF", "ACK", offset).writeTo(request);
         link().send(request, 0, _ -> {});

@@ -82,14 +82,9 @@ final class PsyncDecoder {
     void feed(ByteBuf bytes) throws IOException {
         while (bytes.isReadable()) {
             switch (phase) {
-                case REPLY_LINE -> {
+                case REPLY_LINE, SNAPSHOT_HEADER -> {
                     if (readLine(bytes)) {
-                        parseReply(takeLine());
-                    }
-                }
-                case SNAPSHOT_HEADER -> {
-                    if (readLine(bytes)) {
-                        parseSnapshotHeader(takeLine());
+                        parseLine(takeLine());
                     }
                 }
                 case SNAPSHOT_BY_LENGTH -> readByLength(bytes);
@@ -131,15 +126,21 @@ final class PsyncDecoder {
         return text;
     }
 
-    private void parseReply(String text) throws IOException {
+    private void parseLine(String text) throws IOException {
         if (text.isEmpty()) {
             return;
         }
         if (text.startsWith("-")) {
             phase = Phase.STOPPED;
             handler.onRefused(text.substring(1));
-            return;
+        } else if (phase == Phase.REPLY_LINE) {
+            parseReply(text);
+        } else {
+            parseSnapshotHeader(text);
         }
+    }
+
+    private void parseReply(String text) throws IOException {
         if (text.matches("\\$(EOF:.{40}|\\d{2,})")) {
             phase = Phase.STOPPED;
             handler.onLegacySyncReply();
@@ -160,13 +161,7 @@ final class PsyncDecoder {
     }
 
     private void parseSnapshotHeader(String text) throws IOException {
-        if (text.isEmpty()) {
-            return;
-        }
-        if (text.startsWith("-")) {
-            phase = Phase.STOPPED;
-            handler.onRefused(text.substring(1));
-        } else if (text.startsWith("$EOF:") && text.length() == 5 + MARKER_LENGTH) {
+        if (text.startsWith("$EOF:") && text.length() == 5 + MARKER_LENGTH) {
             marker = text.substring(5).getBytes(StandardCharsets.ISO_8859_1);
             fallback = fallbacks(marker);
             for (int i = 1; i < MARKER_LENGTH; i++) {

@@ -115,9 +115,8 @@ public final class PsyncSource implements AutoCloseable {
     /** Closes the current connection, and chooses a node again. */
     public void reconnect(Message reason) {
         loop.execute(() -> {
-            PsyncConnection current = connection;
-            if (current != null) {
-                current.close(reason);
+            if (connection != null) {
+                connection.close(reason);
             }
         });
     }

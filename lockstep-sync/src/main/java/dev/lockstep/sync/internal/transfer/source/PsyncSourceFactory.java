@@ -67,18 +67,17 @@ public final class PsyncSourceFactory {
             @Override
             public @Nullable NodeAddress get() {
                 Shard shard = source.shard(name);
-                return shard == null
-                        ? null
-                        : settings.psyncName()
-                                .nodeToReplicate(withoutReplicas(shard, avoided))
-                                .orElseThrow(() ->
-                                        new OperatorNeededException(ShardNodes.whyNoneToReplicate(List.of(shard))));
+                if (shard == null) {
+                    return null;
+                }
+                return settings.psyncName()
+                        .nodeToReplicate(withoutReplicas(shard, avoided))
+                        .orElseThrow(() -> new OperatorNeededException(ShardNodes.whyNoneToReplicate(List.of(shard))));
             }
 
             @Override
             public boolean isAhead(NodeAddress node, long offset) {
-                return source.shards().stream()
-                        .flatMap(shard -> shard.nodes())
+                return source.nodes()
                         .filter(known -> known.address().equals(node))
                         .flatMap(known -> Stream.ofNullable(known.position()))
                         .anyMatch(position -> position.offset() > offset);
@@ -86,9 +85,7 @@ public final class PsyncSourceFactory {
 
             @Override
             public boolean isReachable(NodeAddress node) {
-                return source.shards().stream()
-                        .flatMap(shard -> shard.nodes())
-                        .noneMatch(known -> known.address().equals(node) && !known.reachable());
+                return source.nodes().noneMatch(known -> known.address().equals(node) && !known.reachable());
             }
 
             @Override
@@ -99,8 +96,7 @@ public final class PsyncSourceFactory {
 
             @Override
             public @Nullable Node primary() {
-                Shard shard = source.shard(name);
-                return shard == null ? null : shard.primary();
+                return source.primaryOf(name);
             }
 
             @Override

@@ -77,17 +77,7 @@ public record PsyncSupport(Verdict verdict, String reason) {
         return worst;
     }
 
-    private static final class NodeProbe {
-        private final ServerAccess source;
-        private final NodeAddress node;
-        /** Builds the PSYNC command, which a managed service may have renamed. */
-        private final PsyncName name;
-
-        NodeProbe(ServerAccess source, NodeAddress node, PsyncName name) {
-            this.source = source;
-            this.node = node;
-            this.name = name;
-        }
+    private record NodeProbe(ServerAccess source, NodeAddress node, PsyncName name) {
 
         PsyncSupport run() throws InterruptedException {
             try {
@@ -131,8 +121,7 @@ public record PsyncSupport(Verdict verdict, String reason) {
         }
 
         private boolean hidesReplicationId() {
-            return source.shards().stream()
-                    .flatMap(Shard::nodes)
+            return source.nodes()
                     .anyMatch(known -> known.address().equals(node)
                             && known.runId() != null
                             && known.reachable()

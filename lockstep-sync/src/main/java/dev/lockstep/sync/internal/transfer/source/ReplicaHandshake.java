@@ -29,9 +29,15 @@ final class ReplicaHandshake {
         if (!server.isValkey() || !server.atLeast(9, 0)) {
             return List.of(CAPA_WITH_EOF);
         }
-        RespCommand version = server.atLeast(10, 0) ? VERSION_10_0 : server.atLeast(9, 2) ? VERSION_9_2 : VERSION_9_0;
         return "cluster".equals(info.field("server_mode")) || "cluster".equals(info.field("redis_mode"))
                 ? List.of(CAPA_WITHOUT_EOF)
-                : List.of(CAPA_WITH_EOF, version);
+                : List.of(CAPA_WITH_EOF, versionFor(server));
+    }
+
+    private static RespCommand versionFor(ServerVersion server) {
+        if (server.atLeast(10, 0)) {
+            return VERSION_10_0;
+        }
+        return server.atLeast(9, 2) ? VERSION_9_2 : VERSION_9_0;
     }
 }

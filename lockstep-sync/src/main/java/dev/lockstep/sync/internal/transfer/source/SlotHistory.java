@@ -29,7 +29,12 @@ public final class SlotHistory {
      * @param seenOffset the offset of the first poll that found the slot leaving. After it, the shard creates no key in the slot
      * @param endOffset the offset of the poll that found the migration called off; {@code Long.MAX_VALUE} if none has
      */
-    public record Migration(long stableOffset, @Nullable Long stableNanos, long seenOffset, long endOffset) {}
+    public record Migration(long stableOffset, @Nullable Long stableNanos, long seenOffset, long endOffset) {
+
+        private Migration endedAt(long offset) {
+            return new Migration(stableOffset, stableNanos, seenOffset, offset);
+        }
+    }
 
     /**
      * One answered poll. The slots were read after the position.
@@ -88,10 +93,7 @@ public final class SlotHistory {
                             slot,
                             new Migration(previous.position.offset(), previous.sentNanos, offset, Long.MAX_VALUE));
                 } else {
-                    migrations.computeIfPresent(
-                            slot,
-                            (same, open) ->
-                                    new Migration(open.stableOffset, open.stableNanos, open.seenOffset, offset));
+                    migrations.computeIfPresent(slot, (_, open) -> open.endedAt(offset));
                 }
             });
         }

@@ -37,7 +37,7 @@ public final class SourceMoveDetector {
     /** @param connections not shared, since each poll needs a new connection */
     SourceMoveDetector(SourceNodes connections, long nowNanos) {
         this.connections = connections;
-        this.probe = new WriteProbe(connections, null);
+        this.probe = new WriteProbe(connections, /* runId= */ null);
         this.lastPollNanos = nowNanos;
     }
 
@@ -59,7 +59,9 @@ public final class SourceMoveDetector {
             // Three cases: the address has not moved (or is a load balancer); it leads to a newly seen server; or it
             // leads to the same other server as before, which is then checked for writes.
             if (reachedRunId == null || switchBackCount >= MAX_SWITCH_BACKS) {
-                switchBackCount += otherRunId == null ? 0 : 1;
+                if (otherRunId != null) {
+                    switchBackCount++;
+                }
                 reset(runId);
             } else if (!reachedRunId.equals(otherRunId)) {
                 reset(runId);
@@ -70,8 +72,8 @@ public final class SourceMoveDetector {
         } catch (RetryLaterException | OperatorNeededException e) {
             // Counts as unreachable. If that lasts, the policy clears the abandoned state.
         }
-        // The second argument is the followed server's activity, which new connections cannot observe.
-        policy.update(activity, Activity.UNREACHABLE, nowNanos);
+        // New connections cannot observe the followed server.
+        policy.update(activity, /* followed= */ Activity.UNREACHABLE, nowNanos);
         abandonedRunId = policy.isAbandoned() ? runId : null;
     }
 
@@ -85,7 +87,7 @@ public final class SourceMoveDetector {
         followedRunId = runId;
         otherRunId = null;
         policy = new AbandonmentPolicy();
-        probe = new WriteProbe(connections, null);
+        probe = new WriteProbe(connections, /* runId= */ null);
     }
 
     boolean isAbandoned(Node followed) {

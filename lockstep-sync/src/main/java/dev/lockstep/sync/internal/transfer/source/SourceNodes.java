@@ -83,7 +83,7 @@ public final class SourceNodes implements AutoCloseable {
 
     private static List<Reply> readNodesAndReplication(ServerConnection node, String shard)
             throws RetryLaterException, InterruptedException {
-        node.send(RespCommand.of("MULTI"));
+        node.send(RespCommand.MULTI);
         node.send(RespCommand.of("CLUSTER", "NODES"));
         node.send(RespCommand.of("INFO", "replication"));
         List<Reply> replies = node.call("EXEC").elements();
@@ -107,25 +107,22 @@ public final class SourceNodes implements AutoCloseable {
         List<Reply> replies = readNodesAndReplication(connectionTo(formerPrimary), shard);
         SlotView view = SlotView.of(replies.get(0), formerPrimary.address());
         // After a failover, the node's new primary is one that had no slots.
-        boolean joinedOtherShard = NodeLine.parseAll(
-                        String.valueOf(replies.get(0).string()))
-                .stream()
-                .anyMatch(line -> line.isMyself()
-                        && line.primaryId() != null
-                        && !earlier.slots()
-                                .others()
-                                .getOrDefault(line.primaryId(), new BitSet())
-                                .isEmpty());
+        Map<String, BitSet> earlierSlots = earlier.slots().others();
+        List<NodeLine> lines = NodeLine.parseAll(String.valueOf(replies.get(0).string()));
+        boolean joinedOtherShard = lines.stream()
+                .filter(line -> line.isMyself() && line.primaryId() != null)
+                .map(line -> earlierSlots.getOrDefault(line.primaryId(), new BitSet()))
+                .anyMatch(slots -> !slots.isEmpty());
         InfoText info = replies.get(1).info();
         String replicationId = earlier.position().replicationId();
         long offset = info.number("master_repl_offset", -1);
-        return joinedOtherShard
-                        && replicationId.equals(info.fields().get("master_replid"))
-                        && offset >= earlier.position().offset()
-                ? new SlotsAtPosition(
-                        new SlotView(earlier.slots().id(), new BitSet(), Map.of(), Map.of(), view.others()),
-                        new Position(replicationId, offset))
-                : null;
+        if (!joinedOtherShard
+                || !replicationId.equals(info.fields().get("master_replid"))
+                || offset < earlier.position().offset()) {
+            return null;
+        }
+        SlotView none = new SlotView(earlier.slots().id(), new BitSet(), Map.of(), Map.of(), view.others());
+        return new SlotsAtPosition(none, new Position(replicationId, offset));
     }
 
     /** Whether a shard is running an atomic slot import; false if its primary refuses to say. */
@@ -157,7 +154,7 @@ public final class SourceNodes implements AutoCloseable {
             }
             throw new RetryLaterException(Message.of("sync.source.exists-rejected", shard, failure.text()));
         }
-        return reply instanceof Reply.Count count && count.value() > 0;
+        return reply.number(0) > 0;
     }
 
     private ServerConnection connectionToClusterShard(String shard) throws RetryLaterException, InterruptedException {
@@ -181,8 +178,7 @@ public final class SourceNodes implements AutoCloseable {
     }
 
     public @Nullable Node primaryOf(String name) {
-        Shard shard = source.shard(name);
-        return shard == null ? null : shard.primary();
+        return source.primaryOf(name);
     }
 
     /** Returns the cached connection to a node, or a new connection if it is missing or lost. */
@@ -222,10 +218,7 @@ public final class SourceNodes implements AutoCloseable {
 
     /** Whether any node of the source was last seen with such a release. It asks no server. */
     public boolean hasVersion(Predicate<ServerVersion> condition) {
-        return source.shards().stream()
-                .flatMap(Shard::nodes)
-                .map(node -> ServerVersion.parse(node.version()))
-                .anyMatch(condition);
+        return source.nodes().map(node -> ServerVersion.parse(node.version())).anyMatch(condition);
     }
 
     public boolean mayMigrateAtomically() {

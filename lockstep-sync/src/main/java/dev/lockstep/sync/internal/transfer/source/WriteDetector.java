@@ -167,9 +167,9 @@ public final class WriteDetector {
             changeCounter = CounterState.WORKING;
             written = mayHaveWriteCalls || hasUnconfirmedCalls || changes > harmless + pendingHarmlessCalls;
         } else {
-            changeCounter = changeCounter == CounterState.UNKNOWN && !onlyConsuming
-                    ? CounterState.LIKELY_CONSTANT
-                    : changeCounter;
+            if (changeCounter == CounterState.UNKNOWN && !onlyConsuming) {
+                changeCounter = CounterState.LIKELY_CONSTANT;
+            }
             written = mayHaveWriteCalls && changeCounter == CounterState.LIKELY_CONSTANT;
         }
         last = current;

@@ -37,7 +37,9 @@ public final class ArrivalTimes {
      * @param serverOffset how much of it the server had written by then
      */
     public synchronized void onConnected(long receivedOffset, long serverOffset, long nowMillis) {
-        knownFromOffset = arrivalMillisByOffset.isEmpty() ? receivedOffset : knownFromOffset;
+        if (arrivalMillisByOffset.isEmpty()) {
+            knownFromOffset = receivedOffset;
+        }
         delayedUntilOffset = serverOffset;
         lastArrivalMillis = nowMillis;
     }

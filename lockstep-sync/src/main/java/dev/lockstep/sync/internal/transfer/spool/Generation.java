@@ -31,12 +31,9 @@ public final class Generation {
     private final Path folder;
     private final StreamLog stream;
     private final @Nullable SnapshotFile snapshot;
-    /** The spool's disk quota, its size of stream files (segments), and its background executor. */
     private final Spool.Shared shared;
 
-    /**
-     * The metadata on disk. Its {@code snapshotBytes} is ARRIVING until the snapshot is synced to disk, and NONE if no snapshot is kept.
-     */
+    /** The metadata on disk. */
     private volatile SpoolRecord record;
 
     private final ArrivalTimes arrivals = new ArrivalTimes();
@@ -71,13 +68,13 @@ public final class Generation {
     /** Opens the undamaged part of the generation in this folder. */
     static Generation reopen(Path folder, Spool.Shared shared) throws IOException {
         SpoolRecord record = SpoolRecord.read(folder);
-        if (record.snapshotBytes() == SpoolRecord.ARRIVING) {
+        if (record.isSnapshotArriving()) {
             throw new IOException("the snapshot is incomplete");
         }
         StreamLog stream = StreamLog.reopen(folder, shared.segmentBytes(), shared.space());
-        SnapshotFile snapshot = record.snapshotBytes() == SpoolRecord.NONE
-                ? null
-                : SnapshotFile.reopen(folder.resolve(SNAPSHOT), shared.space(), record.snapshotBytes());
+        SnapshotFile snapshot = record.hasSnapshot()
+                ? SnapshotFile.reopen(folder.resolve(SNAPSHOT), shared.space(), record.snapshotBytes())
+                : null;
         return new Generation(folder, record, snapshot, stream, shared);
     }
 
@@ -123,7 +120,7 @@ public final class Generation {
 
     /** The snapshot, readable while it arrives; null if the stream began without one or it was released. */
     public @Nullable SnapshotFile snapshot() {
-        return record.snapshotBytes() == SpoolRecord.NONE ? null : snapshot;
+        return record.hasSnapshot() ? snapshot : null;
     }
 
     /** Creates an empty list of key names in this generation's folder. The caller closes it. The name must be unique among open lists. */
@@ -133,8 +130,8 @@ public final class Generation {
 
     /** Whether PSYNC can resume at the end of this generation. False while its snapshot is incomplete. */
     public boolean canContinue() {
-        SnapshotFile arriving = snapshot;
-        return record.snapshotBytes() == SpoolRecord.NONE || arriving == null || arriving.isComplete();
+        SnapshotFile kept = snapshot();
+        return kept == null || kept.isComplete();
     }
 
     /** Whether the position belongs to this stream, and the bytes after it have not been deleted. */
@@ -199,13 +196,13 @@ public final class Generation {
         }
         arrived.complete();
         shared.housekeeping().execute(() -> {
-            if (record.snapshotBytes() != SpoolRecord.ARRIVING) {
+            if (!record.isSnapshotArriving()) {
                 return; // the target has it already
             }
             try {
                 arrived.force();
                 synchronized (this) {
-                    if (!discarded && record.snapshotBytes() == SpoolRecord.ARRIVING) {
+                    if (!discarded && record.isSnapshotArriving()) {
                         replace(record.withSnapshot(arrived.length()));
                     }
                 }
@@ -222,7 +219,7 @@ public final class Generation {
 
     /** Deletes the snapshot, once the target holds all of it. */
     public synchronized void releaseSnapshot() throws IOException {
-        if (snapshot != null && record.snapshotBytes() != SpoolRecord.NONE) {
+        if (snapshot != null && record.hasSnapshot()) {
             replace(record.withSnapshot(SpoolRecord.NONE));
             snapshot.delete();
         }

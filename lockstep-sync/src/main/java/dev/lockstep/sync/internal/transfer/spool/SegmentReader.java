@@ -40,9 +40,9 @@ final class SegmentReader {
         return position;
     }
 
-    /** The offset that the block begins at; -1 before the first. */
-    long offset() {
-        return blockOffset;
+    /** Whether there is a current block, and the next one begins at this offset. */
+    boolean endsAt(long offset) {
+        return blockOffset >= 0 && blockOffset + blockLength == offset;
     }
 
     int length() {

@@ -45,14 +45,9 @@ public final class SnapshotFile implements SnapshotBytes {
     }
 
     static SnapshotFile create(Path file, SpoolSpace space) throws IOException {
-        return new SnapshotFile(
-                file,
-                space,
-                OwnerOnly.open(
-                        file,
-                        StandardOpenOption.CREATE,
-                        StandardOpenOption.TRUNCATE_EXISTING,
-                        StandardOpenOption.WRITE));
+        FileChannel channel = OwnerOnly.open(
+                file, StandardOpenOption.CREATE, StandardOpenOption.TRUNCATE_EXISTING, StandardOpenOption.WRITE);
+        return new SnapshotFile(file, space, channel);
     }
 
     /** Opens a complete snapshot, which must have this length. */
@@ -67,11 +62,6 @@ public final class SnapshotFile implements SnapshotBytes {
         snapshot.complete = true;
         space.addExisting(size);
         return snapshot;
-    }
-
-    /** How many bytes have arrived. */
-    long receivedBytes() {
-        return receivedBytes;
     }
 
     /** How many bytes it will have; -1 while that is unknown. */

@@ -77,16 +77,11 @@ public final class Spool implements AutoCloseable {
         try {
             OwnerOnly.createDirectories(folder);
             Path real = folder.toRealPath();
-            Spool spool = new Spool(
-                    real,
-                    limits,
-                    FolderLock.acquire(
-                                    real.resolve(LOCK),
-                                    pid -> cannotOpen(
-                                            "The spool directory " + real + " is in use by process " + pid
-                                                    + ". Stop that process",
-                                            null))
-                            .writePid());
+            FolderLock lock = FolderLock.acquire(real.resolve(LOCK), pid -> {
+                String reason = "The spool directory " + real + " is in use by process " + pid + ". Stop that process";
+                return cannotOpen(reason, null);
+            });
+            Spool spool = new Spool(real, limits, lock.writePid());
             try {
                 spool.recover();
                 return spool;
@@ -123,7 +118,7 @@ public final class Spool implements AutoCloseable {
     private static List<Path> generationFolders(Path folder) throws IOException {
         try (Stream<Path> all = Files.list(folder)) {
             return all.filter(path -> path.getFileName().toString().matches(FOLDER_PREFIX + "\\d{6}"))
-                    .sorted(Comparator.<Path>naturalOrder().reversed())
+                    .sorted(Comparator.reverseOrder())
                     .toList();
         }
     }
@@ -213,13 +208,13 @@ public final class Spool implements AutoCloseable {
 
     /** Begins a generation for a full resynchronization, whose snapshot has this replication ID and offset. */
     public Generation beginCopy(String replicationId, long offset) throws IOException {
-        return begin(
-                new StreamStart(replicationId, offset, 0), true); // database 0, since a SELECT follows each snapshot
+        // Database 0, since a SELECT follows each snapshot.
+        return begin(new StreamStart(replicationId, offset, 0), /* withSnapshot= */ true);
     }
 
     /** Begins a generation without a snapshot, because the target has everything before this position. */
     public Generation beginStream(StreamStart start) throws IOException {
-        return begin(start, false);
+        return begin(start, /* withSnapshot= */ false);
     }
 
     private synchronized Generation begin(StreamStart origin, boolean withSnapshot) throws IOException {

@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.transfer.spool;
 
 /**
- * The size limits of a {@link Spool}, the on-disk buffer for one shard's replication data.
+ * The size limits of a {@link Spool}.
  *
  * @param maxBytes of all its files together; snapshot and stream share them
  * @param segmentBytes the size at which a new stream file is started; space is freed file by file

@@ -15,8 +15,7 @@ import java.util.List;
 import java.util.zip.CRC32C;
 
 /**
- * The metadata file of a {@link Generation}: one buffered snapshot with the replication stream after it. Immutable; replaced atomically on
- * disk.
+ * The metadata file of a {@link Generation}. Immutable; replaced atomically on disk.
  *
  * @param origin where its stream begins, which is the position of its snapshot
  * @param snapshotBytes the size of the snapshot; {@link #ARRIVING}, or {@link #NONE} if the stream began without one or the snapshot is not
@@ -44,6 +43,15 @@ public record SpoolRecord(StreamStart origin, long snapshotBytes, String id, Lis
         String id = Long.toHexString(IDS.nextLong());
         return new SpoolRecord(
                 origin, snapshotBytes, id, List.of(new Section(origin.replicationId(), origin.offset())));
+    }
+
+    boolean hasSnapshot() {
+        return snapshotBytes != NONE;
+    }
+
+    /** True until all of the snapshot is synced to disk. */
+    boolean isSnapshotArriving() {
+        return snapshotBytes == ARRIVING;
     }
 
     SpoolRecord withSnapshot(long bytes) {
@@ -84,25 +92,18 @@ public record SpoolRecord(StreamStart origin, long snapshotBytes, String id, Lis
 
     /** Writes a temporary file, syncs it to disk, and renames it over the old record. */
     void write(Path folder) throws IOException {
-        StringBuilder text = new StringBuilder();
-        text.append(FORMAT).append('\n');
-        text.append("origin ").append(origin.replicationId()).append(' ').append(origin.offset());
-        text.append(' ').append(origin.database()).append('\n');
-        text.append("snapshot ").append(snapshotBytes).append('\n');
-        text.append("id ").append(id).append('\n');
-        for (Section section : lineage) {
-            text.append("history ")
-                    .append(section.replicationId())
-                    .append(' ')
-                    .append(section.from())
-                    .append('\n');
-        }
-        String sum = checksum(text.toString());
-        text.append("crc32c ").append(sum).append('\n');
+        List<String> lines = new ArrayList<>();
+        lines.add(FORMAT);
+        lines.add("origin " + origin.replicationId() + " " + origin.offset() + " " + origin.database());
+        lines.add("snapshot " + snapshotBytes);
+        lines.add("id " + id);
+        lineage.forEach(section -> lines.add("history " + section.replicationId() + " " + section.from()));
+        String content = String.join("\n", lines) + "\n";
+        String text = content + "crc32c " + checksum(content) + "\n";
         Path draft = folder.resolve(FILE + ".tmp");
         try (FileChannel channel = OwnerOnly.open(
                 draft, StandardOpenOption.CREATE, StandardOpenOption.TRUNCATE_EXISTING, StandardOpenOption.WRITE)) {
-            ByteBuffer bytes = ByteBuffer.wrap(text.toString().getBytes(StandardCharsets.US_ASCII));
+            ByteBuffer bytes = ByteBuffer.wrap(text.getBytes(StandardCharsets.US_ASCII));
             while (bytes.hasRemaining()) {
                 channel.write(bytes);
             }

@@ -4,7 +4,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Accounts for the disk space that the files of one {@link Spool} (a buffer for replication data) share. Thread-safe. */
+/** Accounts for the disk space that the files of one {@link Spool} share. Thread-safe. */
 final class SpoolSpace {
 
     private final long limitBytes;

@@ -204,7 +204,7 @@ final class StreamLog implements StreamBytes {
         }
         checkOpen();
         if (offset < start) {
-            throw new IOException("Cannot read offset " + offset + ": the spooled stream starts at offset " + start);
+            throw released(offset);
         }
         return offset < end;
     }
@@ -219,10 +219,7 @@ final class StreamLog implements StreamBytes {
             return current;
         }
         long nextBlockOffset;
-        if (current != null
-                && current.offset() >= 0
-                && current.offset() + current.length() == offset
-                && offset < current.segment.end()) {
+        if (current != null && current.endsAt(offset) && offset < current.segment.end()) {
             nextBlockOffset = offset;
         } else {
             StreamSegment segment = segment(offset);
@@ -231,10 +228,9 @@ final class StreamLog implements StreamBytes {
                 current = new SegmentReader(segment);
                 reader = current;
             }
-            // {the block's offset, its position in the file}
-            long[] indexEntry = segment.floorIndexEntry(offset);
-            current.seek(indexEntry[1]);
-            nextBlockOffset = indexEntry[0];
+            StreamSegment.IndexEntry entry = segment.floorIndexEntry(offset);
+            current.seek(entry.position());
+            nextBlockOffset = entry.offset();
         }
         do {
             String damage = current.advance(nextBlockOffset);
@@ -253,7 +249,11 @@ final class StreamLog implements StreamBytes {
                 return segments.get(i);
             }
         }
-        throw new IOException("Cannot read offset " + offset + ": the spooled stream starts at offset " + start);
+        throw released(offset);
+    }
+
+    private IOException released(long offset) {
+        return new IOException("Cannot read offset " + offset + ": the spooled stream starts at offset " + start);
     }
 
     private void closeReader() throws IOException {
@@ -268,7 +268,7 @@ final class StreamLog implements StreamBytes {
         List<StreamSegment> removed = new ArrayList<>();
         synchronized (this) {
             while (segments.size() > 1 && segments.get(1).start <= offset) {
-                removed.add(segments.remove(0));
+                removed.add(segments.removeFirst());
             }
             start = segments.get(0).start;
         }

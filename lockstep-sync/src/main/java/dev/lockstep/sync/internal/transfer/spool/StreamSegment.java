@@ -8,7 +8,8 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.util.Arrays;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -39,10 +40,11 @@ final class StreamSegment {
     private final ByteBuffer header = ByteBuffer.allocateDirect(BLOCK_HEADER_BYTES);
     private final CRC32C crc = new CRC32C();
 
-    /** Pairs of a stream offset and the file position of its block; guarded by this. */
-    private long[] sparseIndex = new long[16];
+    /** Guarded by this. */
+    private final List<IndexEntry> sparseIndex = new ArrayList<>();
 
-    private int indexLength;
+    /** The stream offset at which a block begins, and its position in the file. */
+    record IndexEntry(long offset, long position) {}
 
     StreamSegment(Path folder, long start) {
         this.file = folder.resolve(String.format("%s%020d%s", PREFIX, start, SUFFIX));
@@ -123,7 +125,6 @@ final class StreamSegment {
             isAtEnd = false;
         }
         ByteBuffer[] content = bytes.nioBuffers(index, length);
-        crc.reset();
         int sum = checksum(crc, header, offset, length, content);
         header.clear();
         header.putInt(length).putInt(sum).flip();
@@ -160,12 +161,8 @@ final class StreamSegment {
 
     static int checksum(CRC32C crc, ByteBuffer scratch, long offset, int length, ByteBuffer... content) {
         crc.reset();
-        scratch.clear();
-        scratch.putLong(offset).flip();
-        crc.update(scratch);
-        scratch.clear();
-        scratch.putInt(length).flip();
-        crc.update(scratch);
+        crc.update(scratch.clear().putLong(offset).flip());
+        crc.update(scratch.clear().putInt(length).flip());
         for (ByteBuffer part : content) {
             crc.update(part.duplicate());
         }
@@ -173,23 +170,18 @@ final class StreamSegment {
     }
 
     private synchronized void addToIndex(long offset, long position) {
-        if (indexLength > 0 && position - sparseIndex[indexLength - 1] < INDEX_INTERVAL_BYTES) {
-            return;
+        if (sparseIndex.isEmpty() || position - sparseIndex.getLast().position() >= INDEX_INTERVAL_BYTES) {
+            sparseIndex.add(new IndexEntry(offset, position));
         }
-        if (indexLength + 2 > sparseIndex.length) {
-            sparseIndex = Arrays.copyOf(sparseIndex, 2 * sparseIndex.length);
-        }
-        sparseIndex[indexLength++] = offset;
-        sparseIndex[indexLength++] = position;
     }
 
-    /** Returns {offset, file position} of the last indexed block that begins at or before the offset. */
-    synchronized long[] floorIndexEntry(long offset) {
-        int i = indexLength - 2;
-        while (i > 0 && sparseIndex[i] > offset) {
-            i -= 2;
+    /** The last indexed block that begins at or before the offset. */
+    synchronized IndexEntry floorIndexEntry(long offset) {
+        int i = sparseIndex.size() - 1;
+        while (i > 0 && sparseIndex.get(i).offset() > offset) {
+            i--;
         }
-        return new long[] {sparseIndex[i], sparseIndex[i + 1]};
+        return sparseIndex.get(i);
     }
 
     void close() throws IOException {

@@ -1,5 +1,8 @@
 package dev.lockstep.sync.internal.transfer.state;
 
+import static dev.lockstep.format.internal.command.RespCommand.EXEC;
+import static dev.lockstep.format.internal.command.RespCommand.MULTI;
+
 import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.DivergenceException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
@@ -7,7 +10,6 @@ import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.target.TargetNode;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import dev.lockstep.topology.internal.KeySlot;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -41,8 +43,6 @@ public final class Canaries {
     static final int SLOT_STRIDE = 64;
     private static final String DATA_LOST_MESSAGE =
             "the target was emptied, or one of its servers restarted without its data";
-    private static final RespCommand MULTI = RespCommand.of("MULTI");
-    private static final RespCommand EXEC = RespCommand.of("EXEC");
     private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final TargetNodes primaries;
@@ -93,8 +93,8 @@ public final class Canaries {
             List<RespCommand> commands =
                     commandsByNode.computeIfAbsent(primaries.nodeOf(slot), node -> new ArrayList<>());
             // A server whose default user may not write skips the transactions of its AOF at a restart. One record on
-            // each node must be
-            // lost with them. It is written twice, since a transaction of one write is logged as a plain command.
+            // each node must be lost with them. It is written twice, since a transaction of one write is logged as a
+            // plain command.
             commands.addAll(commands.isEmpty() ? List.of(MULTI, write, write, EXEC) : List.of(write));
         }
         List<CompletableFuture<List<Reply>>> sent = new ArrayList<>();
@@ -143,7 +143,9 @@ public final class Canaries {
             lastPollNanos = nowNanos;
             pendingPoll = send("HGET", field);
         } else if (replies != null && replies.isDone()) {
-            requireAll(replies.isCompletedExceptionally() ? List.of() : replies.join());
+            if (!replies.isCompletedExceptionally()) {
+                requireAll(replies.join());
+            }
             pendingPoll = null;
         }
     }
@@ -166,11 +168,7 @@ public final class Canaries {
     /** An error reply proves nothing, and is ignored. */
     private void requireAll(List<Reply> replies) {
         for (Reply reply : replies) {
-            if (reply instanceof Reply.Failure) {
-                continue;
-            }
-            byte[] actual = reply.bytes();
-            if (actual == null || !expectedValue.equals(new String(actual, StandardCharsets.US_ASCII))) {
+            if (!(reply instanceof Reply.Failure) && !expectedValue.equals(reply.string())) {
                 throw new DivergenceException(DATA_LOST_MESSAGE);
             }
         }

@@ -34,13 +34,8 @@ public final class CopyLiveness {
 
     static void markRunning(ServerConnection node, MetadataKeys metadataKeys, Member member)
             throws RetryLaterException, InterruptedException {
-        node.call(
-                "HSET",
-                metadataKeys.checkpointKey(0),
-                MEMBER_COUNT_FIELD,
-                Integer.toString(member.count()),
-                RUNNING_FIELD_PREFIX + member,
-                "1");
+        String count = Integer.toString(member.count());
+        node.call("HSET", metadataKeys.checkpointKey(0), MEMBER_COUNT_FIELD, count, RUNNING_FIELD_PREFIX + member, "1");
     }
 
     public static void markFinished(ServerConnection node, MetadataKeys metadataKeys, Member member)
@@ -62,9 +57,8 @@ public final class CopyLiveness {
         }
         for (String name : copies.entries().keySet()) {
             MetadataKeys metadataKeys = new MetadataKeys(name);
-            if (!node.call("HGETALL", metadataKeys.recordsKey())
-                    .elements()
-                    .isEmpty()) { // a cut-over deletes the copy's records first
+            Reply records = node.call("HGETALL", metadataKeys.recordsKey());
+            if (!records.elements().isEmpty()) { // a cut-over deletes the copy's records first
                 writers.addAll(read(node, metadataKeys));
             }
         }
@@ -82,12 +76,9 @@ public final class CopyLiveness {
         for (int index = 0; index < count; index++) {
             Member member = new Member(index, count);
             if (fields.containsKey(RUNNING_FIELD_PREFIX + member)) {
-                writers.add(new Writer(
-                        metadataKeys,
-                        member,
-                        node.call("PTTL", new MemberKeys(metadataKeys, member).leaseOwnerKey())
-                                        .number(0)
-                                > LeaseRenewalDetector.LEASE_MILLIS / 2));
+                String leaseKey = new MemberKeys(metadataKeys, member).leaseOwnerKey();
+                long millisLeft = node.call("PTTL", leaseKey).number(0);
+                writers.add(new Writer(metadataKeys, member, millisLeft > LeaseRenewalDetector.LEASE_MILLIS / 2));
             }
         }
         return writers;

@@ -57,13 +57,10 @@ public record CopyRecord(
 
     /** Returns this record with only the shards that the member copies. */
     CopyRecord forMember(Member member) {
-        return new CopyRecord(
-                shards.stream()
-                        .filter(shard -> member.owns(shard.shardNumber()))
-                        .toList(),
-                selection,
-                source,
-                isStarted);
+        List<ShardRecord> own = shards.stream()
+                .filter(shard -> member.owns(shard.shardNumber()))
+                .toList();
+        return new CopyRecord(own, selection, source, isStarted);
     }
 
     public boolean hasAnyReplicationId(Set<String> replicationIds) {

@@ -19,8 +19,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Maintains one copy's entry in the target's registry of named copies. Thread-safe.
  *
- * <p>Copies with {@code --copy-name} may share a target, and the registry ensures that no two of them write the same keys. Each copy stores
- * its progress (its records) and its lease in the target. Its {@link MetadataKeys} hold its name and the names of these keys.
+ * <p>Copies with {@code --copy-name} may share a target, and the registry ensures that no two of them write the same keys.
  */
 public final class CopyRegistry {
     /* The entries are fields of the hash in which an unnamed copy keeps its records, because older releases fail on an unknown field there.

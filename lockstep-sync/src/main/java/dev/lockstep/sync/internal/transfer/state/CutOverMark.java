@@ -50,9 +50,8 @@ public record CutOverMark(KeySelection selection, Instant time, String copyName,
         List<CutOverMark> marks = new ArrayList<>();
         for (Map.Entry<String, Reply> field :
                 node.call("HGETALL", MetadataKeys.cutOverMarksKey()).fields().entrySet()) {
-            String[] parts = CutOverMarks.withoutReplicationIds(
-                            String.valueOf(field.getValue().string()))
-                    .split(" ", 3);
+            String value = String.valueOf(field.getValue().string());
+            String[] parts = CutOverMarks.withoutReplicationIds(value).split(" ", 3);
             try {
                 marks.add(new CutOverMark(
                         KeySelection.parse(field.getKey()), Instant.parse(parts[0]), parts[1], parts[2]));

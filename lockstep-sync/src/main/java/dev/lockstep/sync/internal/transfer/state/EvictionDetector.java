@@ -57,9 +57,9 @@ public final class EvictionDetector {
     /** Called when a full copy begins, since earlier evictions do not matter. */
     public void recordBaseline() throws RetryLaterException, InterruptedException {
         baselineByRunId.clear();
-        primaries
-                .readFacts()
-                .forEach(server -> baselineByRunId.put(server.text("run_id"), server.number(EVICTED_KEYS)));
+        for (ServerFacts server : primaries.readFacts()) {
+            baselineByRunId.put(server.text("run_id"), server.number(EVICTED_KEYS));
+        }
         metadata.write(
                 Field.EVICTED,
                 baselineByRunId.entrySet().stream()
@@ -92,10 +92,9 @@ public final class EvictionDetector {
     public void poll(long nowNanos) {
         if (watching && pendingInfo.isEmpty() && nowNanos - lastPollNanos >= POLL_NANOS) {
             lastPollNanos = nowNanos;
-            primaries
-                    .all()
-                    .forEach(primary ->
-                            pendingInfo.put(primary, primary.connection().send(INFO)));
+            for (TargetNode primary : primaries.all()) {
+                pendingInfo.put(primary, primary.connection().send(INFO));
+            }
         } else if (!pendingInfo.isEmpty() && pendingInfo.values().stream().allMatch(CompletableFuture::isDone)) {
             pendingInfo.forEach((primary, reply) -> {
                 // Every shard polls every node, so avoid parsing the common reply.

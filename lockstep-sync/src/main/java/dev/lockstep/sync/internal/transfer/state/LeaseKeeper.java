@@ -81,9 +81,8 @@ public final class LeaseKeeper implements AutoCloseable {
         // The servers' IDs let a later renewal recognise the target, even if the lease key is lost.
         lease.renewAndTrackServers(node);
         // Dumps a key that acquiring the lease has just written, as a sample of the target's DUMP format.
-        byte[] samplePayload = node.call(
-                        "DUMP", new MemberKeys(options.selection.metadataKeys(), options.member).leaseEpochKey())
-                .bytes();
+        String epochKey = new MemberKeys(options.selection.metadataKeys(), options.member).leaseEpochKey();
+        byte[] samplePayload = node.call("DUMP", epochKey).bytes();
         if (samplePayload == null) {
             throw new RetryLaterException(Message.of("sync.target.lease-vanished"));
         }

@@ -15,10 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Ensures that a target is written either by a single process, or by the members of one {@link SlotAssignment} (several processes that each copy some
- * slots), but never by both. Thread-safe.
- */
+/** Ensures that a target is written by a single process or by the members of one {@link SlotAssignment}, never by both. Thread-safe. */
 public final class Membership {
     /* There is one lease for the whole copy, and one per member. A member's lease is valid only while the target stores the member's
      * assignment. The holder of the whole copy's lease may end the assignment once all members' leases have expired. If a member was only
@@ -33,9 +30,7 @@ public final class Membership {
         this.metadataKeys = options.selection.metadataKeys();
     }
 
-    /**
-     * The part of a client name that identifies a member, {@code deal.ASSIGNMENT_ID.MEMBER_INDEX.}; empty unless this process is a member.
-     */
+    /** The part of a client name that identifies a member, {@code deal.ASSIGNMENT_ID.MEMBER_INDEX.}; empty for a single process. */
     String connectionLabel() {
         return options.assignment == null ? "" : "deal." + options.assignment.id() + "." + options.member.index() + ".";
     }
@@ -145,13 +140,10 @@ public final class Membership {
         }
         try (TargetNodes primaries = targetAccess.connect()) {
             ReplicaWait replicaWait = ReplicaWait.create(primaries);
-            primaries
-                    .recordsConnection()
-                    .call(
-                            "SET",
-                            metadataKeys.slotAssignmentKey(),
-                            assignment.asEnded().toString());
-            primaries.recordsConnection().call(deleteLeasesCommand(assignment));
+            ServerConnection node = primaries.recordsConnection();
+            String ended = assignment.asEnded().toString();
+            node.call("SET", metadataKeys.slotAssignmentKey(), ended);
+            node.call(deleteLeasesCommand(assignment));
             replicaWait.await();
         }
     }
@@ -159,32 +151,27 @@ public final class Membership {
     /** The command that deletes the leases and the epochs of all members. */
     public RespCommand deleteLeasesCommand(SlotAssignment assignment) {
         List<String> arguments = new ArrayList<>(List.of("DEL"));
-        assignment
-                .members()
-                .forEach(member -> arguments.addAll(List.of(
-                        new MemberKeys(metadataKeys, member).leaseOwnerKey(),
-                        new MemberKeys(metadataKeys, member).leaseEpochKey())));
+        for (Member member : assignment.members()) {
+            MemberKeys keys = new MemberKeys(metadataKeys, member);
+            arguments.addAll(List.of(keys.leaseOwnerKey(), keys.leaseEpochKey()));
+        }
         return RespCommand.of(arguments.toArray(String[]::new));
     }
 
     private void awaitLeaseExpiry(ServerConnection node, SlotAssignment assignment)
             throws RetryLaterException, InterruptedException {
-        List<Member> members = assignment.members();
+        List<String> leaseKeys = leaseKeys(metadataKeys, assignment);
+        List<RespCommand> ttlQueries =
+                leaseKeys.stream().map(key -> RespCommand.of("PTTL", key)).toList();
         List<LeaseRenewalDetector> renewalDetectors =
-                members.stream().map(member -> new LeaseRenewalDetector()).toList();
+                leaseKeys.stream().map(_ -> new LeaseRenewalDetector()).toList();
         while (true) {
-            List<Reply> ttlReplies = node.callInDatabase(
-                    0,
-                    members.stream()
-                            .map(member -> RespCommand.of("PTTL", new MemberKeys(metadataKeys, member).leaseOwnerKey()))
-                            .toList(),
-                    error -> false);
+            List<Reply> ttlReplies = node.callAllOrThrow(ttlQueries);
             boolean isHeld = false;
-            for (int i = 0; i < members.size(); i++) {
+            for (int i = 0; i < leaseKeys.size(); i++) {
                 long millisLeft = ttlReplies.get(i).number(0);
                 if (renewalDetectors.get(i).isRenewed(millisLeft)) {
-                    String holder = node.call("GET", new MemberKeys(metadataKeys, members.get(i)).leaseOwnerKey())
-                            .string();
+                    String holder = node.get(leaseKeys.get(i));
                     throw new OperatorNeededException(conflictMessage(assignment, String.valueOf(holder), options));
                 }
                 isHeld |= millisLeft >= 0;
@@ -208,14 +195,19 @@ public final class Membership {
         if (assignment == null || (isSameSource && assignment.describeMismatch(options.member, options) == null)) {
             return null;
         }
-        for (Member member : assignment.members()) {
-            String holder = node.call("GET", new MemberKeys(metadataKeys, member).leaseOwnerKey())
-                    .string();
+        for (String leaseKey : leaseKeys(metadataKeys, assignment)) {
+            String holder = node.get(leaseKey);
             if (holder != null) {
                 return conflictMessage(assignment, holder, options);
             }
         }
         return null;
+    }
+
+    private static List<String> leaseKeys(MetadataKeys metadataKeys, SlotAssignment assignment) {
+        return assignment.members().stream()
+                .map(member -> new MemberKeys(metadataKeys, member).leaseOwnerKey())
+                .toList();
     }
 
     private static String conflictMessage(SlotAssignment assignment, String holder, CopyOptions options) {

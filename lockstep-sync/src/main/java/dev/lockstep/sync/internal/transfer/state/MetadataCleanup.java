@@ -31,10 +31,8 @@ public final class MetadataCleanup {
         ServerConnection metadataNode = primaries.recordsConnection();
         List<CompletableFuture<Reply>> replies = new ArrayList<>();
         for (int slot = 0; slot < (primaries.isSharded() ? KeySlot.COUNT : 1); slot++) {
-            replies.add(primaries
-                    .nodeOf(slot)
-                    .connection()
-                    .send(RespCommand.of("UNLINK", keys.checkpointKey(slot), keys.waitMarkerKey(slot))));
+            RespCommand unlink = RespCommand.of("UNLINK", keys.checkpointKey(slot), keys.waitMarkerKey(slot));
+            replies.add(primaries.nodeOf(slot).connection().send(unlink));
         }
         for (CompletableFuture<Reply> reply : replies) {
             metadataNode.await(reply, RespCommand.of("UNLINK"));

@@ -4,9 +4,9 @@ import dev.lockstep.format.internal.failure.DivergenceException;
 import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.key.MetadataKeys;
 import dev.lockstep.format.internal.key.SlotImport;
+import dev.lockstep.sync.internal.transfer.server.ClientLine;
 import dev.lockstep.topology.SlotRange;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
@@ -78,18 +78,7 @@ public record ShardRecord(
     }
 
     public ShardRecord withPhase(Phase next) {
-        return new ShardRecord(
-                shardNumber,
-                copyId,
-                next,
-                replicationId,
-                offset,
-                database,
-                snapshotPosition,
-                repairs,
-                snapshotId,
-                slots,
-                imports);
+        return atSameOffset(next, snapshotPosition, repairs, slots, imports);
     }
 
     public ShardRecord withPosition(String newReplicationId, long newOffset, int newDatabase) {
@@ -108,51 +97,24 @@ public record ShardRecord(
     }
 
     public ShardRecord withSlots(List<SlotRange> newSlots) {
-        return new ShardRecord(
-                shardNumber,
-                copyId,
-                phase,
-                replicationId,
-                offset,
-                database,
-                snapshotPosition,
-                repairs,
-                snapshotId,
-                newSlots,
-                imports);
+        return atSameOffset(phase, snapshotPosition, repairs, newSlots, imports);
     }
 
     public ShardRecord withImports(List<SlotImport> newImports) {
-        return new ShardRecord(
-                shardNumber,
-                copyId,
-                phase,
-                replicationId,
-                offset,
-                database,
-                snapshotPosition,
-                repairs,
-                snapshotId,
-                slots,
-                newImports);
+        return atSameOffset(phase, snapshotPosition, repairs, slots, newImports);
     }
 
     public ShardRecord withSnapshotPosition(long newPosition) {
-        return new ShardRecord(
-                shardNumber,
-                copyId,
-                phase,
-                replicationId,
-                offset,
-                database,
-                newPosition,
-                repairs,
-                snapshotId,
-                slots,
-                imports);
+        return atSameOffset(phase, newPosition, repairs, slots, imports);
     }
 
     public ShardRecord withRepairCounted() {
+        return atSameOffset(phase, snapshotPosition, repairs + 1, slots, imports);
+    }
+
+    /** A record of the same full copy, at the same offset of the stream. */
+    private ShardRecord atSameOffset(
+            Phase phase, long snapshotPosition, int repairs, List<SlotRange> slots, List<SlotImport> imports) {
         return new ShardRecord(
                 shardNumber,
                 copyId,
@@ -161,7 +123,7 @@ public record ShardRecord(
                 offset,
                 database,
                 snapshotPosition,
-                repairs + 1,
+                repairs,
                 snapshotId,
                 slots,
                 imports);
@@ -191,13 +153,7 @@ public record ShardRecord(
      * @throws OperatorNeededException if it is something else
      */
     public static ShardRecord parse(int shardNumber, String text, MetadataKeys metadataKeys) {
-        Map<String, String> fields = new HashMap<>();
-        for (String word : text.split(" ", -1)) {
-            int equals = word.indexOf('=');
-            if (equals > 0) {
-                fields.put(word.substring(0, equals), word.substring(equals + 1));
-            }
-        }
+        Map<String, String> fields = ClientLine.fields(text);
         try {
             return new ShardRecord(
                     shardNumber,
@@ -274,7 +230,7 @@ public record ShardRecord(
         return new SlotRange(Integer.parseInt(text.substring(0, dash)), Integer.parseInt(text.substring(dash + 1)));
     }
 
-    /** Returns the text that is stored in the target. */
+    /** The text that is stored in the target. */
     @Override
     public String toString() {
         return String.join(

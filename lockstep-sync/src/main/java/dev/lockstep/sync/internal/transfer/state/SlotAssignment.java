@@ -81,7 +81,7 @@ public record SlotAssignment(String id, String sharedOptions, List<List<SlotRang
      */
     public static @Nullable SlotAssignment read(ServerConnection node, MetadataKeys metadataKeys)
             throws RetryLaterException, InterruptedException {
-        String text = node.call("GET", metadataKeys.slotAssignmentKey()).string();
+        String text = node.get(metadataKeys.slotAssignmentKey());
         try {
             return text == null ? null : parse(text);
         } catch (IllegalArgumentException | IndexOutOfBoundsException e) {

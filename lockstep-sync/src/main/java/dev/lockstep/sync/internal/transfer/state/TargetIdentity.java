@@ -14,12 +14,12 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,8 +50,8 @@ public record TargetIdentity(Set<String> ids) {
         if (isSharded) {
             return ofCluster(node.call(CLUSTER_NODES));
         }
-        List<Reply> replies = node.callInDatabase(
-                0, List.of(RespCommand.of("INFO", "server"), RespCommand.of("INFO", "replication")), error -> false);
+        List<Reply> replies =
+                node.callAllOrThrow(List.of(RespCommand.of("INFO", "server"), RespCommand.of("INFO", "replication")));
         Set<String> ids = new HashSet<>();
         add(ids, RUN, replies.get(0).info().field("run_id"));
         InfoText replication = replies.get(1).info();
@@ -74,17 +74,14 @@ public record TargetIdentity(Set<String> ids) {
             throws RetryLaterException, InterruptedException {
         List<RespCommand> commands =
                 new ArrayList<>(List.of(RespCommand.of("HGETALL", MetadataKeys.UNNAMED.recordsKey())));
-        Stream.concat(
-                        Stream.of(Member.ONLY),
-                        IntStream.range(0, memberCount).mapToObj(index -> new Member(index, memberCount)))
-                .distinct()
-                .forEach(member -> commands.add(RespCommand.of("GET", new MemberKeys(keys, member).leaseEpochKey())));
-        List<Reply> replies = node.callInDatabase(0, commands, error -> false);
+        Set<Member> members = new LinkedHashSet<>(List.of(Member.ONLY));
+        IntStream.range(0, memberCount).forEach(index -> members.add(new Member(index, memberCount)));
+        members.forEach(member -> commands.add(RespCommand.of("GET", new MemberKeys(keys, member).leaseEpochKey())));
+        List<Reply> replies = node.callAllOrThrow(commands);
         Set<String> all = new HashSet<>(ids);
         CopyRegistry.Listing listing = CopyRegistry.Listing.of(replies.get(0), null);
         for (String name : listing.otherNames(keys)) {
-            String epoch =
-                    node.call("GET", new MetadataKeys(name).leaseEpochKey()).string();
+            String epoch = node.get(new MetadataKeys(name).leaseEpochKey());
             add(all, "copy " + name + " ", Long.toString(dataIdOf(epoch)));
         }
         replies.stream().skip(1).forEach(epoch -> add(all, DATA, Long.toString(dataIdOf(epoch.string()))));

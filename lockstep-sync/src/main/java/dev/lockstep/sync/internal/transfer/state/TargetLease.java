@@ -28,8 +28,7 @@ import org.slf4j.LoggerFactory;
  * over when the lease expires. A second key, the epoch, counts the acquisitions, and has an ID of the data ({@link TargetIdentity}).
  * Thread-safe.
  *
- * <p>Copies with {@code --copy-name} may share a target, and each has its own lease. A copy may also be divided by slots among several
- * processes, its members. Each member then has a lease, in addition to the lease of the whole copy.
+ * <p>Copies with {@code --copy-name} may share a target, and each has its own lease. So has each member of a copy.
  */
 public final class TargetLease implements WriteLease {
     /* A paused process does not know that its lease has expired, and its requests may still be in transit. The class Fence keeps the
@@ -54,7 +53,6 @@ public final class TargetLease implements WriteLease {
     private final LongSupplier wallClockMillis;
     private final CopyOptions options;
     private final MetadataKeys metadataKeys;
-    /** Maintains this copy's entry in the target's list of named copies. */
     private final CopyRegistry registry;
     /** Checks the slot assignment stored in the target, so that members and a single process never write at the same time. */
     private final Membership membership;
@@ -169,10 +167,8 @@ public final class TargetLease implements WriteLease {
 
     /** Prefers the ID that the pins of the copy's other members have. */
     private long chooseDataId(ServerConnection node) throws RetryLaterException, InterruptedException {
-        long ofWholeCopy = options.member.isOnly()
-                ? 0
-                : TargetIdentity.dataIdOf(
-                        node.call("GET", metadataKeys.leaseEpochKey()).string());
+        long ofWholeCopy =
+                options.member.isOnly() ? 0 : TargetIdentity.dataIdOf(node.get(metadataKeys.leaseEpochKey()));
         return ofWholeCopy != 0
                 ? ofWholeCopy
                 : pin.dataId().orElseGet(() -> new SecureRandom().nextLong(1, TargetIdentity.EPOCHS_PER_DATA_ID));
@@ -189,7 +185,7 @@ public final class TargetLease implements WriteLease {
     /** Sleeps for one poll interval. Throws instead if the lease's TTL shows that its holder is alive and still renews it. */
     private void pollOwner(ServerConnection node, LeaseRenewalDetector renewalDetector)
             throws RetryLaterException, InterruptedException {
-        String holder = node.call("GET", leaseKey).string();
+        String holder = node.get(leaseKey);
         boolean isRenewed =
                 renewalDetector.isRenewed(node.call("PTTL", leaseKey).number(0));
         // A member holds the lease of the whole copy only to assign the slots, and then releases it.
@@ -251,9 +247,10 @@ public final class TargetLease implements WriteLease {
                 nodes, target.isSharded() ? TargetIdentity.CLUSTER_NODES : RespCommand.of("GET", leaseKey));
         for (int i = 0; i < nodes.size(); i++) {
             Reply reply = replies.get(i);
-            if (!(target.isSharded()
+            boolean isSame = target.isSharded()
                     ? knownServers.matches(TargetIdentity.ofCluster(reply))
-                    : owner.equals(reply.string()))) {
+                    : owner.equals(reply.string());
+            if (!isSame) {
                 throw new RetryLaterException(Message.of("sync.target.other-server", nodes.get(i)));
             }
         }
@@ -261,7 +258,7 @@ public final class TargetLease implements WriteLease {
 
     @Override
     public void renew(ServerConnection node) throws RetryLaterException, InterruptedException {
-        String holder = node.call("GET", leaseKey).string();
+        String holder = node.get(leaseKey);
         if (holder == null && verifyMayReacquire(node)) {
             holder = reacquire(node);
         }
@@ -284,8 +281,11 @@ public final class TargetLease implements WriteLease {
 
     /** Whether the node has the data in which this process took the lease. */
     public boolean hasOwnDataId(ServerConnection node) throws RetryLaterException, InterruptedException {
-        return TargetIdentity.dataIdOf(node.call("GET", epochKey).string())
-                == epoch / TargetIdentity.EPOCHS_PER_DATA_ID;
+        return isOfOwnData(node.get(epochKey));
+    }
+
+    private boolean isOfOwnData(@Nullable String storedEpoch) {
+        return TargetIdentity.dataIdOf(storedEpoch) == epoch / TargetIdentity.EPOCHS_PER_DATA_ID;
     }
 
     /** Tries to take the missing lease, and returns its holder. */
@@ -293,7 +293,7 @@ public final class TargetLease implements WriteLease {
         registry.restoreAfterLeaseLoss(node); // before any other key, so that the other copies recognise the server
         stopIfRejected(node, membership.recheckAfterLeaseLoss(node));
         node.call("SET", leaseKey, owner, "NX", "PX", LEASE_MILLIS);
-        String holder = node.call("GET", leaseKey).string();
+        String holder = node.get(leaseKey);
         if (owner.equals(holder)) {
             node.call("SET", epochKey, Long.toString(epoch), "NX");
         }
@@ -306,8 +306,8 @@ public final class TargetLease implements WriteLease {
      * @throws OperatorNeededException if this is another server, with data of its own, or a cut-over has ended the copy
      */
     private boolean verifyMayReacquire(ServerConnection node) throws RetryLaterException, InterruptedException {
-        String storedEpoch = node.call("GET", epochKey).string();
-        if (TargetIdentity.dataIdOf(storedEpoch) == epoch / TargetIdentity.EPOCHS_PER_DATA_ID) {
+        String storedEpoch = node.get(epochKey);
+        if (isOfOwnData(storedEpoch)) {
             return Long.toString(epoch).equals(storedEpoch);
         }
         // A later process may have handed the target over to the application while this one was frozen.
@@ -332,6 +332,11 @@ public final class TargetLease implements WriteLease {
         return knownServers.matches(servers) || registry.listsKnownCopy(node) || membership.isAssignmentStored(node);
     }
 
+    private boolean hasRecordedCopy(ServerConnection node) throws RetryLaterException, InterruptedException {
+        Reply selection = node.call("HGET", metadataKeys.recordsKey(), CopyRecord.SELECTION_FIELD);
+        return selection.bytes() != null;
+    }
+
     /** @throws OperatorNeededException if another process is the owner, or the target is another server now */
     public void throwIfLost() {
         String reason = lostReason;
@@ -352,12 +357,10 @@ public final class TargetLease implements WriteLease {
      * recorded.
      */
     void release(ServerConnection node) throws RetryLaterException, InterruptedException {
-        if (owner.equals(node.call("GET", leaseKey).string())) {
+        if (owner.equals(node.get(leaseKey))) {
             boolean unused = epoch % TargetIdentity.EPOCHS_PER_DATA_ID == 1
                     && options.member.isOnly()
-                    && node.call("HGET", metadataKeys.recordsKey(), CopyRecord.SELECTION_FIELD)
-                                    .bytes()
-                            == null;
+                    && !hasRecordedCopy(node);
             node.call(unused ? RespCommand.of("DEL", leaseKey, epochKey) : RespCommand.of("DEL", leaseKey));
         }
     }

@@ -76,8 +76,7 @@ public final class TargetPin {
         } catch (IOException e) {
             throw new OperatorNeededException(
                     "Cannot read the target's pin " + file + ": " + FileText.describeWithPath(e)
-                            + ". Make sure that the target"
-                            + " address points to the right server, then delete the file",
+                            + ". Make sure that the target address points to the right server, then delete the file",
                     e);
         }
     }

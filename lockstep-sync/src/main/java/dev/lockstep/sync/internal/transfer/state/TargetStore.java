@@ -16,15 +16,14 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Reads and writes the progress that a copy stores in its target, so that it can resume after a restart. Confined to one thread.
  *
- * <p>One hash holds a record for each source shard, with the replication offset from which to resume. In addition, each target slot has a
- * hash of checkpoints: the offset of each source shard that this slot has applied. Checkpoints are valid only for one full copy (one
- * transfer of a shard's snapshot).
+ * <p>One hash holds the records, and each slot has a hash of checkpoints. Checkpoints are valid only for one full copy.
  */
 public final class TargetStore {
 
@@ -32,7 +31,7 @@ public final class TargetStore {
 
     private final TargetNodes primaries;
     private final ServerConnection connection;
-    /** Marker fields in many slots, whose absence reveals that the target has lost data; null until they are watched. */
+    /** Null until they are watched. */
     private @Nullable Canaries canaries;
 
     public TargetStore(TargetNodes primaries) {
@@ -41,8 +40,7 @@ public final class TargetStore {
     }
 
     /** Null if the target has no record of the shard. */
-    @Nullable
-    public ShardRecord readShardRecord(int shardNumber) throws RetryLaterException, InterruptedException {
+    public @Nullable ShardRecord readShardRecord(int shardNumber) throws RetryLaterException, InterruptedException {
         String text = connection
                 .call("HGET", metadataKeys().recordsKey(), Integer.toString(shardNumber))
                 .string();
@@ -62,6 +60,7 @@ public final class TargetStore {
     /** Records which keys are copied, and from which source. Call it before any shard's record is written. */
     public void write(KeySelection selection, DeploymentIdentity source)
             throws RetryLaterException, InterruptedException {
+        int format = primaries.member().isOnly() ? CopyRecord.FORMAT_WITHOUT_MEMBERS : CopyRecord.FORMAT_WITH_MEMBERS;
         connection.call(
                 "HSET",
                 metadataKeys().recordsKey(),
@@ -70,10 +69,7 @@ public final class TargetStore {
                 CopyRecord.SOURCE_FIELD,
                 source.toString(),
                 CopyRecord.FORMAT_FIELD,
-                Integer.toString(
-                        primaries.member().isOnly()
-                                ? CopyRecord.FORMAT_WITHOUT_MEMBERS
-                                : CopyRecord.FORMAT_WITH_MEMBERS));
+                Integer.toString(format));
     }
 
     /** Records that the target's selected keys are this copy's, so that a restart needs no consent to replace them. */
@@ -144,11 +140,9 @@ public final class TargetStore {
         for (int first = 0; first < slots; first += pageSize) {
             int[] pageSlots =
                     IntStream.range(first, Math.min(slots, first + pageSize)).toArray();
-            List<Reply> replies = primaries.await(
-                    primaries.sendToSlots(
-                            pageSlots,
-                            slot -> RespCommand.of("HGET", metadataKeys().checkpointKey(slot), field)),
-                    "HGET");
+            CompletableFuture<List<Reply>> sent = primaries.sendToSlots(
+                    pageSlots, slot -> RespCommand.of("HGET", metadataKeys().checkpointKey(slot), field));
+            List<Reply> replies = primaries.await(sent, "HGET");
             for (int i = 0; i < pageSlots.length; i++) {
                 SlotCheckpoint checkpoint = SlotCheckpoint.parse(replies.get(i).bytes(), metadataKeys());
                 if (checkpoint != null && checkpoint.copyId() == record.copyId()) {
@@ -161,9 +155,8 @@ public final class TargetStore {
 
     /** Makes {@link #pollCanaries} check the canaries of this full copy. */
     public Canaries watchCanaries(ShardRecord record) {
-        Canaries watched = new Canaries(primaries, record);
-        canaries = watched;
-        return watched;
+        canaries = new Canaries(primaries, record);
+        return canaries;
     }
 
     /** @throws DivergenceException if the target has lost data that the copy wrote */

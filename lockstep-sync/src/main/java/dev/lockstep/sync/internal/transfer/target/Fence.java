@@ -20,10 +20,9 @@ import java.util.function.Consumer;
  * Prevents the target from executing late requests of former writers. Thread-safe.
  *
  * <p>For example, an INCR is delayed in the network, and the copy reconnects and sends it again. If the old connection then delivered it,
- * it would run twice. To fence a writer means to rule this out.
+ * it would run twice.
  *
- * <p>A writer is one set of connections to the target ({@code TargetNodes}) with a unique client name. It becomes a former writer when this
- * process closes it, or when its process loses the lease.
+ * <p>A writer ({@code TargetNodes}) becomes a former writer when this process closes it, or when its process loses the lease.
  */
 public final class Fence {
 
@@ -142,9 +141,7 @@ public final class Fence {
     private boolean killFormerWriters(ServerConnection node, List<Reply> replies, String ownName)
             throws RetryLaterException, InterruptedException {
         for (Reply reply : replies) {
-            if (reply instanceof Reply.Failure failure && failure.isTransient()) {
-                node.requireSuccess(failure, CLIENT_LIST);
-            }
+            node.throwIfTransient(reply, CLIENT_LIST);
         }
         boolean showsNames = false;
         boolean mayKill = replies.get(1) instanceof Reply.Count;

@@ -29,9 +29,6 @@ final class FencedWrites implements ServerLink.RequestWrapper {
      * WATCH alone is not enough: a delayed pipeline reaches the server after the deletion, so its WATCH sees no change.
      * The wrapping is applied to the encoded requests, so that no sender can omit it. */
 
-    private static final RespCommand MULTI = RespCommand.of("MULTI");
-    private static final RespCommand EXEC = RespCommand.of("EXEC");
-
     /** These change nothing, and are frequent or unfit for a transaction. Any other command counts as a write. */
     private static final Set<String> READ_ONLY_COMMANDS = Set.of(
             "PING INFO SELECT WAIT CLIENT CONFIG CLUSTER COMMAND SCAN TIME HGET PTTL PEXPIRETIME".split(" ", -1));
@@ -41,7 +38,7 @@ final class FencedWrites implements ServerLink.RequestWrapper {
 
     /** The kind of request that a reply belongs to. */
     private enum ReplyKind {
-        /** A command from the sender (the code that uses the connection); its reply is passed on unchanged. */
+        /** A command from the sender; its reply is passed on unchanged. */
         SENDER,
         /** A command of the check, or an added MULTI. */
         CHECK,
@@ -115,7 +112,7 @@ final class FencedWrites implements ServerLink.RequestWrapper {
             if (isBetweenCommands()) {
                 expectedReplies.add(currentKind);
                 if (currentKind == ReplyKind.QUEUED) {
-                    add(out, EXEC, ReplyKind.ADDED_EXEC);
+                    add(out, RespCommand.EXEC, ReplyKind.ADDED_EXEC);
                 }
             }
         }
@@ -151,7 +148,7 @@ final class FencedWrites implements ServerLink.RequestWrapper {
                 // Between its WATCH and its MULTI a sender only reads, and an added EXEC would end its watch.
                 if (!isInTransaction && !senderWatches && !READ_ONLY_COMMANDS.contains(name)) {
                     addCheck(out);
-                    add(out, MULTI, ReplyKind.CHECK);
+                    add(out, RespCommand.MULTI, ReplyKind.CHECK);
                     currentKind = ReplyKind.QUEUED;
                 }
             }

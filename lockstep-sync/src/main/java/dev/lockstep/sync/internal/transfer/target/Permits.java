@@ -19,14 +19,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * Grants and revokes permits: keys in the target without which a connection cannot write. Thread-safe.
  *
- * <p>After a reconnect or a takeover, delayed writes of the old connections must not be executed. Where CLIENT KILL is refused,
- * {@code FencedWrites} puts each write into a transaction that aborts if the permit is missing. Deleting the permit then blocks those
- * writes.
+ * <p>{@code FencedWrites} puts each write into a transaction that aborts if the permit is missing. Deleting the permit then blocks the
+ * delayed writes of old connections.
  */
 final class Permits {
 
-    /* A writer is a set of connections with one client name. It has one permit on each node that refuses CLIENT KILL. A registry hash lists
-     * each permit from before its creation until after its deletion, so a process that takes over finds all permits, whatever their slots. */
+    /* A writer has one permit on each node that refuses CLIENT KILL. A registry hash lists each permit from before its creation until
+     * after its deletion, so a process that takes over finds all permits, whatever their slots. */
 
     private final MetadataKeys metadataKeys;
 
@@ -73,14 +72,12 @@ final class Permits {
         List<RespCommand> probe = new ArrayList<>(FencedWrites.checkCommands(permit));
         // Any key of this node will do. Without a cluster, slot 1 is an arbitrary choice.
         String key = metadataKeys.checkpointKey(primaries.isSharded() ? primaries.anySlotOf(primary) : 1);
-        probe.addAll(List.of(RespCommand.of("MULTI"), RespCommand.of("HGET", key, "trial"), RespCommand.of("EXEC")));
+        probe.addAll(List.of(RespCommand.MULTI, RespCommand.of("HGET", key, "trial"), RespCommand.EXEC));
         ServerConnection node = primary.connection();
         List<Reply> replies = node.callAll(probe);
         for (int i = 0; i < replies.size(); i++) {
             if (replies.get(i) instanceof Reply.Failure failure) {
-                if (failure.isTransient()) {
-                    node.requireSuccess(failure, probe.get(i));
-                }
+                node.throwIfTransient(failure, probe.get(i));
                 node.callAll(List.of(RespCommand.of("UNWATCH"), RespCommand.of("UNLINK", permit)));
                 return "it also rejects " + probe.get(i).name();
             }
@@ -99,13 +96,10 @@ final class Permits {
         Map<String, String> knownPermits = new HashMap<>(writerByPermit); // in case the registry was lost
         // Permanent errors are ignored: the user that loads files may not run HGETALL, and the load's permission check
         // reports that more clearly.
-        records.callInDatabase(
-                        0,
-                        List.of(RespCommand.of("HGETALL", metadataKeys.permitRegistryKey())),
-                        error -> !error.isTransient())
-                .getFirst()
-                .fields()
-                .forEach((permit, writer) -> knownPermits.put(permit, String.valueOf(writer.string())));
+        RespCommand query = RespCommand.of("HGETALL", metadataKeys.permitRegistryKey());
+        Reply registry = records.callOrError(query);
+        records.throwIfTransient(registry, query);
+        registry.fields().forEach((permit, writer) -> knownPermits.put(permit, String.valueOf(writer.string())));
         for (Map.Entry<String, String> each : knownPermits.entrySet()) {
             String permit = each.getKey();
             if (permit.startsWith(metadataKeys.prefix()) && writerFilter.test(each.getValue())) {

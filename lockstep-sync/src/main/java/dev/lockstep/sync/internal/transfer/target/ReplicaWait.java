@@ -35,8 +35,14 @@ public final class ReplicaWait {
     private final TargetAccess access;
     private final List<TargetNode> primaries;
 
-    private final List<CompletableFuture<Reply>> pendingWaits = new ArrayList<>();
-    private final List<Integer> requiredAcks = new ArrayList<>();
+    private final List<PendingWait> pendingWaits = new ArrayList<>();
+
+    private record PendingWait(TargetNode primary, int replicas, CompletableFuture<Reply> reply) {
+
+        boolean isConnectionLost() {
+            return reply.isCompletedExceptionally();
+        }
+    }
 
     private ReplicaWait(TargetAccess access, List<TargetNode> primaries) {
         this.access = access;
@@ -67,8 +73,8 @@ public final class ReplicaWait {
         if (pendingWaits.isEmpty()) {
             for (TargetNode primary : primaries) {
                 int replicas = replicasOf(primary).size();
-                requiredAcks.add(replicas);
-                pendingWaits.add(primary.link().call(RespCommand.of("WAIT", Integer.toString(replicas), WAIT_MILLIS)));
+                RespCommand command = RespCommand.of("WAIT", Integer.toString(replicas), WAIT_MILLIS);
+                pendingWaits.add(new PendingWait(primary, replicas, primary.link().call(command)));
             }
         }
     }
@@ -137,18 +143,17 @@ public final class ReplicaWait {
     }
 
     public boolean isAnswered() {
-        return pendingWaits.stream().allMatch(CompletableFuture::isDone);
+        return pendingWaits.stream().allMatch(pending -> pending.reply().isDone());
     }
 
     /** Consumes the replies; true if the replicas hold everything that was written before the WAIT. */
     public boolean consumeReplies() {
         boolean allAcknowledged = true;
-        for (int i = 0; i < pendingWaits.size(); i++) {
-            allAcknowledged &= !pendingWaits.get(i).isCompletedExceptionally()
-                    && isAcknowledged(pendingWaits.get(i).join(), requiredAcks.get(i), primaries.get(i));
+        for (PendingWait pending : pendingWaits) {
+            allAcknowledged &= !pending.isConnectionLost()
+                    && isAcknowledged(pending.reply().join(), pending.replicas(), pending.primary());
         }
         pendingWaits.clear();
-        requiredAcks.clear();
         return allAcknowledged;
     }
 
@@ -182,7 +187,7 @@ public final class ReplicaWait {
         do {
             sendWait();
             awaitReplies();
-            boolean lost = pendingWaits.stream().anyMatch(CompletableFuture::isCompletedExceptionally);
+            boolean lost = pendingWaits.stream().anyMatch(PendingWait::isConnectionLost);
             if (consumeReplies()) {
                 return;
             }
@@ -196,7 +201,7 @@ public final class ReplicaWait {
 
     private void awaitReplies() throws RetryLaterException, InterruptedException {
         try {
-            CompletableFuture.allOf(pendingWaits.toArray(CompletableFuture<?>[]::new))
+            CompletableFuture.allOf(pendingWaits.stream().map(PendingWait::reply).toArray(CompletableFuture<?>[]::new))
                     .exceptionally(lost -> null)
                     .get(access.timeout().toNanos(), TimeUnit.NANOSECONDS);
         } catch (ExecutionException | TimeoutException e) {

@@ -18,11 +18,10 @@ import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
 
 /**
- * Runs SCAN over the target's primaries, and passes on the copied keys of some slots, page by page. It skips the metadata keys, in which
- * the copy stores its own state. Confined to one thread; the target may be written to between two pages.
+ * Runs SCAN over the target's primaries, and passes on the copied keys of some slots, page by page. It skips metadata keys.
+ * Confined to one thread; the target may be written to between two pages.
  */
 public final class TargetKeyScan {
     /* The scan sees every key that exists throughout, unless its slot moves from a node that is not scanned yet to one that is. So
@@ -58,13 +57,10 @@ public final class TargetKeyScan {
      */
     public static TargetKeyScan of(TargetNodes primaries, BitSet slots, KeySelection selection, PageHandler handler)
             throws RetryLaterException, InterruptedException {
-        return new TargetKeyScan(primaries, slots, selection, Databases.ALL, false, handler);
+        return new TargetKeyScan(primaries, slots, selection, Databases.ALL, /* onlyExpiring= */ false, handler);
     }
 
-    /**
-     * @param onlyExpiring whether to skip databases without expiring keys. The copy's lease (its expiring lock key in database 0) does not
-     *     count.
-     */
+    /** @param onlyExpiring whether to skip databases without expiring keys. The copy's lease does not count. */
     public TargetKeyScan(
             TargetNodes primaries,
             BitSet slots,
@@ -134,10 +130,9 @@ public final class TargetKeyScan {
     private boolean isSelected(byte[] key, int database) {
         // Metadata keys are in database 0. But if named copies share the target, another copy may be building a large
         // value under such a name in any database.
-        return !((database == 0 || primaries.metadataKeys().isNamed())
-                        && MetadataKeys.isMetadataKey(ByteBuffer.wrap(key)))
-                && selection.selects(database, key)
-                && slots.get(selection.sourceSlot(key));
+        boolean isMetadata = (database == 0 || primaries.metadataKeys().isNamed())
+                && MetadataKeys.isMetadataKey(ByteBuffer.wrap(key));
+        return !isMetadata && selection.selects(database, key) && slots.get(selection.sourceSlot(key));
     }
 
     private List<NodeDatabase> databasesToScan(boolean onlyExpiring) throws RetryLaterException, InterruptedException {
@@ -146,9 +141,7 @@ public final class TargetKeyScan {
         TargetNode leaseNode = primaries.nodeOf(0);
         RespCommand leaseTtlQuery =
                 RespCommand.of("PTTL", primaries.metadataKeys().leaseOwnerKey());
-        List<Reply> replies = leaseNode
-                .connection()
-                .callInDatabase(0, List.of(leaseTtlQuery, KEYSPACE, leaseTtlQuery), error -> false);
+        List<Reply> replies = leaseNode.connection().callAllOrThrow(List.of(leaseTtlQuery, KEYSPACE, leaseTtlQuery));
         boolean hasLeaseKey = replies.get(0).number(-1) >= 0 && replies.get(2).number(-1) >= 0;
         List<NodeDatabase> databases =
                 new ArrayList<>(databasesToScan(leaseNode, replies.get(1), hasLeaseKey, onlyExpiring));
@@ -193,8 +186,8 @@ public final class TargetKeyScan {
         }
         if (!view.isStable()) {
             BitSet open = new BitSet();
-            Stream.of(view.migrating(), view.importing())
-                    .forEach(moves -> moves.keySet().forEach(open::set));
+            view.migrating().keySet().forEach(open::set);
+            view.importing().keySet().forEach(open::set);
             throw slotsMovingError(Message.of(
                     "sync.target.open-slots",
                     primary.address(),

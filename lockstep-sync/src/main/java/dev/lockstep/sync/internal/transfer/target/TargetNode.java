@@ -111,7 +111,7 @@ public final class TargetNode implements ServerLink.Listener, Primaries.Connecti
      */
     public void send(ByteBuf requests, int replies, Consumer<Reply> receiver)
             throws RetryLaterException, InterruptedException {
-        send(requests, replies, receiver, true);
+        send(requests, replies, receiver, /* throttled= */ true);
     }
 
     /** @param throttled whether the bytes count for the rate */
@@ -127,7 +127,9 @@ public final class TargetNode implements ServerLink.Listener, Primaries.Connecti
             await(() -> inFlightBytes < maxBytes && link().isWritable());
             lock.lock();
             try {
-                lastProgressNanos = inFlightBytes == 0 ? nanoClock.getAsLong() : lastProgressNanos;
+                if (inFlightBytes == 0) {
+                    lastProgressNanos = nanoClock.getAsLong();
+                }
                 inFlightBytes += replies == 0 ? 0 : bytes;
             } finally {
                 lock.unlock();

@@ -21,7 +21,6 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.internal.KeySlot;
-import dev.lockstep.topology.internal.ServerVersion;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -52,10 +51,6 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
 
     private final TargetNode recordsNode;
 
-    /**
-     * Blocks (fences) the connections of earlier instances and processes, so that their delayed writes are never executed. It identifies
-     * them by client name.
-     */
     private final Fence fence;
 
     private final String clientName;
@@ -114,9 +109,8 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
             ServerConnection records = primaries.recordsConnection();
             lease.renew(records); // only the lease holder may fence others
             lease.requireSameTarget(primaries.connections());
-            access.setBacklenForm(BacklenForm.of(primaries.readFacts().stream()
-                    .map(facts -> ServerVersion.of(facts.info()))
-                    .toList()));
+            access.setBacklenForm(BacklenForm.of(
+                    primaries.readFacts().stream().map(ServerFacts::version).toList()));
             primaries.fence.admit(primaries);
             lease.renew(records); // again, now that a successor can find and fence these connections
             primaries.isAdmitted = true;
@@ -209,15 +203,15 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         }
         Reply[] replies = new Reply[slots.length];
         List<CompletableFuture<Void>> answered = new ArrayList<>();
-        indexesByNode.forEach((node, indexes) -> answered.add(node.connection()
-                .sendAll(indexes.stream()
-                        .map(index -> command.apply(slots[index]))
-                        .toList())
-                .thenAccept(nodeReplies -> {
-                    for (int i = 0; i < nodeReplies.size(); i++) {
-                        replies[indexes.get(i)] = nodeReplies.get(i);
-                    }
-                })));
+        indexesByNode.forEach((node, indexes) -> {
+            List<RespCommand> commands =
+                    indexes.stream().map(index -> command.apply(slots[index])).toList();
+            answered.add(node.connection().sendAll(commands).thenAccept(nodeReplies -> {
+                for (int i = 0; i < nodeReplies.size(); i++) {
+                    replies[indexes.get(i)] = nodeReplies.get(i);
+                }
+            }));
+        });
         return CompletableFuture.allOf(answered.toArray(CompletableFuture<?>[]::new))
                 .thenApply(done -> Arrays.asList(replies));
     }
@@ -253,14 +247,14 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     /** Selects a database on the connections to all primaries. The caller must {@link #resetDatabase} afterwards. */
     public void selectDatabase(int database) throws RetryLaterException, InterruptedException {
         if (database != 0) {
-            ServerConnection.callEach(connections(), i -> RespCommand.select(database));
+            ServerConnection.callEach(connections(), RespCommand.select(database));
         }
     }
 
     /** Returns to database 0 from the given database. */
     public void resetDatabase(int database) throws RetryLaterException, InterruptedException {
         if (database != 0) {
-            ServerConnection.callEach(connections(), i -> RespCommand.select(0));
+            ServerConnection.callEach(connections(), RespCommand.select(0));
         }
     }
 

@@ -30,8 +30,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Bulk operations on the copied keys in some slots of the target. Confined to one thread.
  *
- * <p>It deletes keys, such as those that the source no longer has. It also removes the grace: extra time that a lagging copy adds
- * to expiry times, so that no key expires before its renewal arrives. The keys in which the copy stores its own state are skipped.
+ * <p>It deletes keys, such as those that the source no longer has, and removes the expiry grace. Metadata keys are skipped.
  */
 public final class TargetSweep {
 
@@ -144,23 +143,16 @@ public final class TargetSweep {
         long rewrite(int database, byte[] key, long expireAtMillis);
     }
 
-    /**
-     * An {@link ExpiryRewriter} that subtracts the {@link ExpiryGrace#GRACE_MILLIS grace period}; returns -1 (no change) if the time has
-     * none.
-     */
+    /** An {@link ExpiryRewriter} that subtracts the {@link ExpiryGrace#GRACE_MILLIS grace period}, and leaves a time that has none. */
     public static long withoutGrace(int database, byte[] key, long expireAtMillis) {
         return ExpiryGrace.hasGrace(expireAtMillis) ? ExpiryGrace.withoutGrace(expireAtMillis) : -1;
     }
 
     /** Returns a scan that rewrites expiry times in all databases that have expiring keys. It may visit a key more than once. */
     public TargetKeyScan expiryScan(ExpiryRewriter rewriter) throws RetryLaterException, InterruptedException {
-        return new TargetKeyScan(
-                primaries,
-                slots,
-                selection,
-                Databases.ALL,
-                /* onlyExpiring= */ true,
-                (primary, database, keys) -> rewriteExpiries(primary, database, keys, rewriter));
+        TargetKeyScan.PageHandler handler =
+                (primary, database, keys) -> rewriteExpiries(primary, database, keys, rewriter);
+        return new TargetKeyScan(primaries, slots, selection, Databases.ALL, /* onlyExpiring= */ true, handler);
     }
 
     /** Removes the grace from some keys in the selected database of one node. */
@@ -182,7 +174,7 @@ public final class TargetSweep {
             long expireAtMillis = rewriter.rewrite(database, keys.get(i), expiresAtMillis[i]);
             if (expireAtMillis >= 0) {
                 changed.add(keys.get(i));
-                newTimes.add(ascii(Long.toString(expireAtMillis)));
+                newTimes.add(ascii(expireAtMillis));
             }
         }
         callForEach(primary, changed, PEXPIREAT, newTimes, _ -> {});
@@ -193,16 +185,10 @@ public final class TargetSweep {
         ServerConnection node = primary.connection();
         ExpiryQuery expiryQuery = node.expiryQuery();
         long[] expiresAtMillis = new long[keys.size()];
-        // PEXPIRETIME needs no current time, hence the 0 below. Older servers have only PTTL, which the else branch
-        // converts.
         if (expiryQuery == ExpiryQuery.ABSOLUTE) {
             int[] index = {0};
-            callForEach(
-                    primary,
-                    keys,
-                    expiryQuery.command(),
-                    null,
-                    reply -> expiresAtMillis[index[0]++] = expiryQuery.toEpochMillis(reply, 0));
+            Consumer<Reply> receiver = reply -> expiresAtMillis[index[0]++] = reply.number(ExpiryQuery.NO_SUCH_KEY);
+            callForEach(primary, keys, expiryQuery.command(), null, receiver);
         } else {
             List<ExpiryQuery.PendingExpiry> pending =
                     keys.stream().map(key -> expiryQuery.send(node, key)).toList();
@@ -252,23 +238,15 @@ public final class TargetSweep {
                 Resp.writeBulk(out, extraArguments.get(i));
             }
         }
-        primary.send(
-                out,
-                keys.size(),
-                reply -> {
-                    if (reply instanceof Reply.Failure failure) {
-                        primary.fail(new TargetNode.WriteFailure(
-                                Message.of(
-                                        "sync.server.rejected",
-                                        primary.address(),
-                                        new String(command, StandardCharsets.US_ASCII),
-                                        failure.text()),
-                                failure,
-                                -1));
-                    }
-                    receiver.accept(reply);
-                },
-                throttled);
+        Consumer<Reply> checkedReceiver = reply -> {
+            if (reply instanceof Reply.Failure failure) {
+                String name = new String(command, StandardCharsets.US_ASCII);
+                Message reason = Message.of("sync.server.rejected", primary.address(), name, failure.text());
+                primary.fail(new TargetNode.WriteFailure(reason, failure, /* position= */ -1));
+            }
+            receiver.accept(reply);
+        };
+        primary.send(out, keys.size(), checkedReceiver, throttled);
         primary.drain();
     }
 }
