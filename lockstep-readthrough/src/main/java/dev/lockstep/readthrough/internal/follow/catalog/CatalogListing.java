@@ -2,7 +2,9 @@ package dev.lockstep.readthrough.internal.follow.catalog;
 
 import dev.lockstep.readthrough.internal.follow.log.Row;
 import java.sql.SQLException;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
@@ -35,7 +37,14 @@ public record CatalogListing(boolean isMysql, Queries queries) {
             String oid,
             String version,
             boolean takesFullIdentity,
-            boolean isLogged) {}
+            boolean isLogged) {
+
+        Name fullName() {
+            return new Name(schema, name);
+        }
+    }
+
+    record Name(String schema, String relation) {}
 
     private static final String POSTGRESQL_RELATIONS = """
             with publication as (select oid, puballtables from pg_publication where pubname = 'lockstep'),
@@ -127,14 +136,23 @@ public record CatalogListing(boolean isMysql, Queries queries) {
                 .toList();
     }
 
-    /** Columns: 0 schema, 1 table, 2 a column by which rows are looked up, the most selective first. */
-    List<Row> keyColumns(List<Entry> tables) throws SQLException {
-        return queryFor(tables, isMysql ? MYSQL_KEYS : POSTGRESQL_KEYS);
+    /** For each table, the columns by which rows are looked up, the most selective first. */
+    Map<Name, List<String>> keyColumns(List<Entry> tables) throws SQLException {
+        return queryFor(tables, isMysql ? MYSQL_KEYS : POSTGRESQL_KEYS).stream()
+                .collect(Collectors.groupingBy(
+                        CatalogListing::nameIn, Collectors.mapping(row -> row.text(2), Collectors.toList())));
     }
 
-    /** Columns: 0 schema, 1 view, 2 its query, which is empty if the user may not see it. */
-    List<Row> viewDefinitions(List<Entry> views) throws SQLException {
-        return queryFor(views, isMysql ? MYSQL_VIEWS : POSTGRESQL_VIEWS);
+    /** For each view, its query, which is empty if the user may not see it. */
+    Map<Name, String> viewDefinitions(List<Entry> views) throws SQLException {
+        Map<Name, String> definitions = new HashMap<>();
+        queryFor(views, isMysql ? MYSQL_VIEWS : POSTGRESQL_VIEWS)
+                .forEach(row -> definitions.put(nameIn(row), row.text(2)));
+        return definitions;
+    }
+
+    private static Name nameIn(Row row) {
+        return new Name(row.text(0), row.text(1));
     }
 
     /** The names of stored functions that may read tables. MySQL's cannot hide behind the name of a built-in one. */
@@ -154,11 +172,9 @@ public record CatalogListing(boolean isMysql, Queries queries) {
             return queries.queryAll(sql, relations.stream().map(Entry::oid).collect(Collectors.joining(",", "{", "}")));
         }
         String[] schemas = relations.stream().map(Entry::schema).distinct().toArray(String[]::new);
-        Set<List<String>> names = relations.stream()
-                .map(relation -> List.of(relation.schema, relation.name))
-                .collect(Collectors.toSet());
+        Set<Name> names = relations.stream().map(Entry::fullName).collect(Collectors.toSet());
         return queries.queryAll(sql.formatted("?" + ", ?".repeat(schemas.length - 1)), schemas).stream()
-                .filter(row -> names.contains(List.of(row.text(0), row.text(1))))
+                .filter(row -> names.contains(nameIn(row)))
                 .toList();
     }
 }

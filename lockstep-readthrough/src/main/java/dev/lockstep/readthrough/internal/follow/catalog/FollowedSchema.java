@@ -30,7 +30,12 @@ public final class FollowedSchema {
             String name,
             @Nullable Table table,
             @Nullable Query view,
-            @Nullable String problem) {}
+            @Nullable String problem) {
+
+        static Relation unfollowed(String schema, String name, String problem) {
+            return new Relation(schema, name, null, null, problem);
+        }
+    }
 
     /**
      * A followed table.
@@ -124,25 +129,16 @@ public final class FollowedSchema {
                     .toList();
             if (!found.isEmpty()) {
                 return found.size() == 1
-                        ? found.get(0)
-                        : new Relation(
-                                schema,
-                                read.table(),
-                                null,
-                                null,
-                                "is ambiguous: several table names differ" + " only in letter case");
+                        ? found.getFirst()
+                        : Relation.unfollowed(
+                                schema, read.table(), "is ambiguous: several table names differ only in letter case");
             }
         }
         // Name the schema only if it may be the reason.
         String schema = schemas == null || schemas.size() != 1 || !isMysql ? "" : schemas.get(0);
         String name = schema.isEmpty() ? read.table() : schema + "." + read.table();
-        return new Relation(
-                schema,
-                read.table(),
-                null,
-                null,
-                "is not followed. "
-                        + remediesByName.getOrDefault(read.table(), "Add " + name + " to " + SettingNames.TABLES));
+        String remedy = remediesByName.getOrDefault(read.table(), "Add " + name + " to " + SettingNames.TABLES);
+        return Relation.unfollowed(schema, read.table(), "is not followed. " + remedy);
     }
 
     private List<Relation> named(String name) {

@@ -1,11 +1,11 @@
 package dev.lockstep.readthrough.internal.follow.catalog;
 
 import dev.lockstep.readthrough.internal.follow.catalog.CatalogListing.Entry;
+import dev.lockstep.readthrough.internal.follow.catalog.CatalogListing.Name;
 import dev.lockstep.readthrough.internal.follow.catalog.FollowedSchema.KeyColumn;
 import dev.lockstep.readthrough.internal.follow.catalog.FollowedSchema.Relation;
 import dev.lockstep.readthrough.internal.follow.log.ChangeLog;
 import dev.lockstep.readthrough.internal.follow.log.LogContext;
-import dev.lockstep.readthrough.internal.follow.log.Row;
 import dev.lockstep.readthrough.internal.follow.log.SettingNames;
 import dev.lockstep.readthrough.internal.follow.rule.KeyCatalog;
 import dev.lockstep.readthrough.internal.follow.rule.KeyFormat;
@@ -47,8 +47,8 @@ public final class TableDiscovery {
             List<Entry> tables,
             List<Entry> views,
             List<Entry> others,
-            List<Row> keys,
-            List<Row> viewVersions,
+            Map<Name, List<String>> keyColumns,
+            Map<Name, String> viewVersions,
             Set<String> functions) {}
 
     private final boolean isMysql;
@@ -59,7 +59,7 @@ public final class TableDiscovery {
 
     private final Map<Entry, Set<SqlIdentifier>> keyColumnsByTable = new LinkedHashMap<>();
     private final Map<String, String> remediesByName = new HashMap<>();
-    private List<Row> viewDefinitions = List.of();
+    private Map<Name, String> viewDefinitions = Map.of();
     private @Nullable Listing listing;
     private String server = "";
 
@@ -86,14 +86,12 @@ public final class TableDiscovery {
                     remedyFor(entry),
                     (first, second) -> defaultSchemas.contains(entry.schema()) ? second : first));
         }
-        Map<List<String>, List<Row>> keysByTable =
-                current.keys.stream().collect(Collectors.groupingBy(row -> List.of(row.text(0), row.text(1))));
         Map<String, List<Rule>> rules = new HashMap<>(rulesByCache);
         for (Entry table : current.tables) {
             Set<SqlIdentifier> columns = new LinkedHashSet<>();
-            keysByTable
-                    .getOrDefault(List.of(table.schema(), table.name()), List.of())
-                    .forEach(row -> columns.add(new SqlIdentifier(row.text(2), true)));
+            current.keyColumns
+                    .getOrDefault(table.fullName(), List.of())
+                    .forEach(column -> columns.add(new SqlIdentifier(column, true)));
             patternsOf(table)
                     .flatMap(pattern -> pattern.rule.columns().stream())
                     .forEach(column -> columns.add(isMysql ? column : column.foldedForPostgresql()));
@@ -135,7 +133,7 @@ public final class TableDiscovery {
                         .filter(entry -> names.contains(fold(entry.name())) && !known.contains(entry))
                         .toList(),
                 catalog.keyColumns(tables),
-                isMysql ? catalog.viewDefinitions(views) : List.of(), // PostgreSQL's entries have a version
+                isMysql ? catalog.viewDefinitions(views) : Map.of(), // PostgreSQL's entries have a version
                 catalog.storedFunctions());
     }
 
@@ -164,8 +162,12 @@ public final class TableDiscovery {
         return RULE_PREFIX + ruleFor(table, column);
     }
 
+    private static String adviceToList(Entry table) {
+        return "Add " + table.schema() + "." + table.name() + " to " + SettingNames.TABLES;
+    }
+
     private String remedyFor(Entry table) {
-        String listIt = "Add " + table.schema() + "." + table.name() + " to " + SettingNames.TABLES;
+        String listIt = adviceToList(table);
         if (table.isView()) {
             return "To track this view, list at least one table of the schema " + table.schema() + " in "
                     + SettingNames.TABLES;
@@ -192,28 +194,23 @@ public final class TableDiscovery {
         Listing current = Objects.requireNonNull(listing);
         List<Relation> relations = new ArrayList<>();
         keyColumnsByTable.forEach((table, columns) -> relations.add(toRelation(table, columns, resolved)));
-        Map<List<String>, String> definitions = new HashMap<>();
-        viewDefinitions.forEach(row -> definitions.put(List.of(row.text(0), row.text(1)), row.text(2)));
         for (Entry view : current.views) {
-            String sql = definitions.getOrDefault(List.of(view.schema(), view.name()), "");
-            relations.add(
-                    sql.isEmpty()
-                            ? unfollowed(
-                                    view,
-                                    "is a view whose definition Lockstep cannot read. Grant SHOW VIEW to the"
-                                            + " database user that reads the change log")
-                            : new Relation(
-                                    fold(view.schema()), fold(view.name()), null, SqlScanner.scan(sql, isMysql), null));
+            relations.add(toRelation(view, viewDefinitions.getOrDefault(view.fullName(), "")));
         }
         for (Entry other : current.others) {
-            relations.add(unfollowed(
-                    other,
-                    "is not followed. "
-                            + (isMysql
-                                    ? "Add " + other.schema() + "." + other.name() + " to " + SettingNames.TABLES
-                                    : remedyFor(other))));
+            relations.add(unfollowed(other, "is not followed. " + (isMysql ? adviceToList(other) : remedyFor(other))));
         }
         return new FollowedSchema(server, isMysql, relations, current.functions, remediesByName);
+    }
+
+    private Relation toRelation(Entry view, String definition) {
+        if (definition.isEmpty()) {
+            return unfollowed(
+                    view,
+                    "is a view whose definition Lockstep cannot read. Grant SHOW VIEW to the database user that reads"
+                            + " the change log");
+        }
+        return new Relation(fold(view.schema()), fold(view.name()), null, SqlScanner.scan(definition, isMysql), null);
     }
 
     private Relation toRelation(Entry table, Set<SqlIdentifier> columns, ChangeLog.ResolvedRules resolved) {
@@ -237,16 +234,12 @@ public final class TableDiscovery {
                 keys.add(new KeyColumn(fold(column.text()), ruleNameOf(table, column), kind));
             }
         }
-        return new Relation(
-                fold(table.schema()),
-                fold(table.name()),
-                new FollowedSchema.Table(ruleNameOf(table, null), keys),
-                null,
-                null);
+        FollowedSchema.Table followed = new FollowedSchema.Table(ruleNameOf(table, null), keys);
+        return new Relation(fold(table.schema()), fold(table.name()), followed, null, null);
     }
 
     private Relation unfollowed(Entry entry, String problem) {
-        return new Relation(fold(entry.schema()), fold(entry.name()), null, null, problem);
+        return Relation.unfollowed(fold(entry.schema()), fold(entry.name()), problem);
     }
 
     private String fold(String name) {

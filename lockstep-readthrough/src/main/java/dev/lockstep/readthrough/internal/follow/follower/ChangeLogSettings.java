@@ -94,7 +94,7 @@ public final class ChangeLogSettings {
             Login defaultLogin = Login.fromMetaData(connection, dialect.isMysql());
             Supplier<Login> logins = () ->
                     Login.of(dataSource, defaultLogin, loginOverride.url, loginOverride.user, loginOverride.password);
-            Login ofPool = Login.of(dataSource, defaultLogin, null, null, null);
+            Login ofPool = Login.ofPool(dataSource, defaultLogin);
             FollowerTls.requireAsStrictAsPool(connection, dialect.isMysql(), ofPool, logins.get());
             String ignoredOption = dialect.isMysql() ? MysqlTlsSettings.describeIgnoredOption(logins.get()) : null;
             if (ignoredOption != null) {

@@ -25,6 +25,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
@@ -76,6 +77,14 @@ final class Follower {
     /** A heartbeat that was sent, with the time of each generation token's Redis server just before its commit. */
     private record Heartbeat(long startNanos, Map<EpochKey, Long> redisTimesMillis) {}
 
+    /**
+     * The time in which this follower has provably seen all changes.
+     *
+     * @param sinceNanos when the first heartbeat came back
+     * @param untilNanos when the latest of those that came back was started
+     */
+    private record Coverage(long sinceNanos, long untilNanos) {}
+
     private final Dependencies dependencies;
     private final LongSupplier nanoClock;
     private final List<FollowedCache> caches;
@@ -91,17 +100,15 @@ final class Follower {
     private final Map<EpochKey, Long> coveredSinceMillis = new HashMap<>();
 
     /** The heartbeats that have not come back yet, by their unique number, oldest first. */
-    private final Map<Long, Heartbeat> pendingHeartbeats = new LinkedHashMap<>();
+    private final SequencedMap<Long, Heartbeat> pendingHeartbeats = new LinkedHashMap<>();
 
     private final Thread thread;
     private volatile @Nullable ChangeLog currentLog;
     private volatile boolean stopped;
-    private volatile boolean hasReceivedHeartbeat;
     private volatile boolean hasEnded;
 
-    // When the first heartbeat came back, and when the latest of those that came back was started.
-    private volatile long coveredSinceNanos;
-    private volatile long coveredUntilNanos;
+    /** Null until a heartbeat has come back. */
+    private volatile @Nullable Coverage coverage;
 
     /** @param onEnded is called on the follower's thread */
     Follower(Dependencies dependencies, List<FollowedCache> caches, long heartbeatIntervalNanos, Runnable onEnded) {
@@ -127,14 +134,14 @@ final class Follower {
 
     /** Whether a heartbeat has come back, so that another attempt is likely to work too. */
     boolean hasReceivedHeartbeat() {
-        return hasReceivedHeartbeat;
+        return coverage != null;
     }
 
     /** Whether this follower has extended the tokens to a time from which the other one has seen all changes. */
     boolean overlaps(Follower successor) {
-        return hasReceivedHeartbeat
-                && successor.hasReceivedHeartbeat
-                && coveredUntilNanos - successor.coveredSinceNanos > 0;
+        Coverage own = coverage;
+        Coverage next = successor.coverage;
+        return own != null && next != null && own.untilNanos - next.sinceNanos > 0;
     }
 
     private void run(Runnable onEnded) {
@@ -156,14 +163,16 @@ final class Follower {
         } catch (LogGapException gap) {
             clearAllCaches(gap);
             // An event that is unreadable before the first heartbeat is likely to end the next attempt too.
-            if (!hasReceivedHeartbeat && !stopped && gap.clearCause() == ClearCause.NO_KEYS) {
+            if (!hasReceivedHeartbeat() && !stopped && gap.clearCause() == ClearCause.NO_KEYS) {
                 failure = gap.getMessage();
             }
         } catch (OpenTransactionException e) {
             failure = e.getMessage();
             caches.forEach(cache -> cache.onOpenTransaction(e.getMessage()));
         } catch (SQLException | RuntimeException e) {
-            failure = stopped ? null : e instanceof SQLException ? e.getMessage() : e.toString();
+            if (!stopped) {
+                failure = e instanceof SQLException ? e.getMessage() : e.toString();
+            }
         } catch (InterruptedException e) {
             // Stopped.
         } finally {
@@ -212,17 +221,13 @@ final class Follower {
                 Heartbeat heartbeat = pendingHeartbeats.remove(token); // null for another follower's heartbeat
                 if (heartbeat != null) {
                     extendGenerations(heartbeat);
-                    if (!hasReceivedHeartbeat) {
-                        coveredSinceNanos = nanoClock.getAsLong();
-                    }
-                    coveredUntilNanos = heartbeat.startNanos;
-                    hasReceivedHeartbeat = true;
+                    Coverage before = coverage;
+                    long sinceNanos = before == null ? nanoClock.getAsLong() : before.sinceNanos;
+                    coverage = new Coverage(sinceNanos, heartbeat.startNanos);
                 }
             }
-            // Check the oldest pending heartbeat for a timeout.
-            if (pendingHeartbeats.values().stream()
-                    .limit(1)
-                    .anyMatch(heartbeat -> nanoClock.getAsLong() - heartbeat.startNanos > heartbeatTimeoutNanos)) {
+            Map.Entry<Long, Heartbeat> oldest = pendingHeartbeats.firstEntry();
+            if (oldest != null && nanoClock.getAsLong() - oldest.getValue().startNanos > heartbeatTimeoutNanos) {
                 throw new SQLException("The change log follower is lagging by more than "
                         + TimeUnit.NANOSECONDS.toSeconds(heartbeatTimeoutNanos) + " s, or is receiving no events from"
                         + " the database. Reconnecting");
@@ -271,9 +276,9 @@ final class Follower {
         List<CompletableFuture<@Nullable Testimony<Long>>> replies = new ArrayList<>();
         keys.stream()
                 .collect(Collectors.groupingBy(key -> gate.epochAt(key.slot()).replicationId()))
-                .forEach((shard, its) -> {
-                    int index = (int) (dependencies.timeAndRandom().random().getAsDouble() * its.size());
-                    replies.add(dependencies.scripts().serverTimeMillis(its.get(index)));
+                .forEach((shard, shardKeys) -> {
+                    int index = (int) (dependencies.timeAndRandom().random().getAsDouble() * shardKeys.size());
+                    replies.add(dependencies.scripts().serverTimeMillis(shardKeys.get(index)));
                 });
         Map<String, Long> timesByReplicationId = new HashMap<>();
         for (CompletableFuture<@Nullable Testimony<Long>> reply : replies) {

@@ -2,6 +2,7 @@ package dev.lockstep.readthrough.internal.follow.follower;
 
 import dev.lockstep.readthrough.internal.cache.config.TimeAndRandom;
 import dev.lockstep.readthrough.internal.cache.store.RedisEntries;
+import dev.lockstep.readthrough.internal.follow.follower.FollowerScripts.Acquisition;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -43,17 +44,12 @@ final class FollowerElection {
     boolean acquireOrRenew(String group) {
         String prefix = "lockstep:cache:followers:" + group + ":";
         long nowNanos = nanoClock.getAsLong();
-        if (heldKey != null && heldKey.startsWith(prefix)) {
-            Boolean renewed = scripts.acquireOrRenew(heldKey, holderId, KEY_TTL_MILLIS);
-            // Null means no reply: assume that the key is held until its TTL ends.
-            if (renewed == null ? nowNanos - renewedAtNanos < TimeUnit.MILLISECONDS.toNanos(KEY_TTL_MILLIS) : renewed) {
-                renewedAtNanos = renewed == null ? renewedAtNanos : nowNanos;
-                return true;
-            }
+        if (heldKey != null && heldKey.startsWith(prefix) && tryRenew(heldKey, nowNanos)) {
+            return true;
         }
         resign();
         for (int index = 0; index < MAX_FOLLOWERS && heldKey == null; index++) {
-            if (Boolean.TRUE.equals(scripts.acquireOrRenew(prefix + index, holderId, KEY_TTL_MILLIS))) {
+            if (scripts.acquireOrRenew(prefix + index, holderId, KEY_TTL_MILLIS) == Acquisition.HELD) {
                 heldKey = prefix + index;
                 log.debug("Elected to read the database change log (lock key {})", heldKey);
                 renewedAtNanos = nowNanos;
@@ -62,13 +58,26 @@ final class FollowerElection {
         return heldKey != null;
     }
 
+    private boolean tryRenew(String key, long nowNanos) {
+        return switch (scripts.acquireOrRenew(key, holderId, KEY_TTL_MILLIS)) {
+            case HELD -> {
+                renewedAtNanos = nowNanos;
+                yield true;
+            }
+            case HELD_BY_OTHER -> false;
+            // Assume that the key is held until its TTL ends.
+            case NO_REPLY -> nowNanos - renewedAtNanos < TimeUnit.MILLISECONDS.toNanos(KEY_TTL_MILLIS);
+        };
+    }
+
     /** Does not wait for Redis. */
     CompletionStage<?> resign() {
         String key = heldKey;
-        heldKey = null;
-        if (key != null) {
-            log.debug("Releasing the lock key {}, so that another process can read the database change log", key);
+        if (key == null) {
+            return CompletableFuture.completedFuture(true);
         }
-        return key == null ? CompletableFuture.completedFuture(true) : entries.compareAndDelete(key, holderId);
+        heldKey = null;
+        log.debug("Releasing the lock key {}, so that another process can read the database change log", key);
+        return entries.compareAndDelete(key, holderId);
     }
 }

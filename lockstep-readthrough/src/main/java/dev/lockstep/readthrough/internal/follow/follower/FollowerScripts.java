@@ -25,6 +25,7 @@ import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import java.util.stream.Gatherers;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -226,13 +227,21 @@ final class FollowerScripts {
                 }));
     }
 
-    /** Takes or renews a key unless it has another holder. Returns null if Redis has not answered. */
-    @Nullable
-    Boolean acquireOrRenew(String key, String holder, long ttlMillis) {
+    enum Acquisition {
+        HELD,
+        HELD_BY_OTHER,
+        NO_REPLY
+    }
+
+    /** Takes or renews a key unless it has another holder. */
+    Acquisition acquireOrRenew(String key, String holder, long ttlMillis) {
         Long answer = eval(ACQUIRE_SCRIPT, key, holder, "" + ttlMillis)
                 .handle((result, failure) -> result == null ? null : result.value())
                 .join();
-        return answer == null ? null : answer == 1;
+        if (answer == null) {
+            return Acquisition.NO_REPLY;
+        }
+        return answer == 1 ? Acquisition.HELD : Acquisition.HELD_BY_OTHER;
     }
 
     /** The error message if Redis permanently rejects a follower's commands; else null. */
@@ -251,13 +260,12 @@ final class FollowerScripts {
         boolean bySlot = refusesCrossSlot || isCluster.getAsBoolean();
         Map<Call, String> results = new ConcurrentHashMap<>();
         List<CompletableFuture<?>> replies = new ArrayList<>();
-        for (List<Call> group : calls.stream()
-                .collect(Collectors.groupingBy(call -> bySlot ? call.key.slot() : 0))
-                .values()) {
-            for (int from = 0; from < group.size(); from += MAX_KEYS_PER_SCRIPT) {
-                replies.add(evalBatch(
-                        script, group.subList(from, Math.min(group.size(), from + MAX_KEYS_PER_SCRIPT)), results));
-            }
+        Map<Integer, List<Call>> groups =
+                calls.stream().collect(Collectors.groupingBy(call -> bySlot ? call.key.slot() : 0));
+        for (List<Call> group : groups.values()) {
+            group.stream()
+                    .gather(Gatherers.windowFixed(MAX_KEYS_PER_SCRIPT))
+                    .forEachOrdered(batch -> replies.add(evalBatch(script, batch, results)));
         }
         return CompletableFuture.allOf(replies.toArray(CompletableFuture<?>[]::new))
                 .handle((done, failure) -> results);

@@ -81,8 +81,7 @@ public final class FollowerSupervisor {
                 .codec(RedisEntries.CODEC)
                 .repairing(RepairPolicy.IGNORE)
                 .within(redisTimeout);
-        // False: replies keep their real replication IDs.
-        entries = new RedisEntries("the change log follower", view, false);
+        entries = new RedisEntries("the change log follower", view, /* ignoreReplicationId= */ false);
         FollowerScripts scripts = new FollowerScripts(view, redis::isCluster, entries::reportIfPersistent);
         nanoClock = timeAndRandom.nanoClock();
         dependencies = new Follower.Dependencies(
@@ -105,14 +104,11 @@ public final class FollowerSupervisor {
      */
     public synchronized FollowedCache add(FollowedCache cache) throws SQLException {
         for (FollowedCache existing : caches) {
-            if (existing.isAuto() == cache.isAuto()
-                    && (cache.isAuto()
-                            ? existing.configDigest.equals(cache.configDigest)
-                            : existing.name().equals(cache.name()))) {
+            if (isSameCache(existing, cache)) {
                 if (!existing.configDigest.equals(cache.configDigest)) {
-                    throw new IllegalArgumentException("The cache '" + cache.name() + "' already exists with the follow"
-                            + " rules "
-                            + existing.rules + ". Use the same rules and maximum staleness, or a different cache name");
+                    throw new IllegalArgumentException("The cache '" + cache.name()
+                            + "' already exists with the follow rules " + existing.rules
+                            + ". Use the same rules and maximum staleness, or a different cache name");
                 }
                 return existing;
             }
@@ -121,6 +117,13 @@ public final class FollowerSupervisor {
         caches.add(cache);
         wakeUp.release();
         return cache;
+    }
+
+    /** All caches with {@code follow=auto} and the same configuration are followed as one. */
+    private static boolean isSameCache(FollowedCache one, FollowedCache other) {
+        return one.isAuto()
+                ? other.isAuto() && one.configDigest.equals(other.configDigest)
+                : !other.isAuto() && one.name().equals(other.name());
     }
 
     /** Tells apart the applications that share a database server. */
@@ -239,11 +242,10 @@ public final class FollowerSupervisor {
                         .reduce(MAX_HEARTBEAT_INTERVAL_NANOS, Math::min);
                 supervise(List.copyOf(caches), heartbeatIntervalNanos);
                 long remainingBackoffNanos = retryAtNanos - nanoClock.getAsLong();
-                if (wakeUp.tryAcquire(
-                        remainingBackoffNanos > 0
-                                ? Math.min(heartbeatIntervalNanos, remainingBackoffNanos)
-                                : heartbeatIntervalNanos,
-                        TimeUnit.NANOSECONDS)) {
+                long pauseNanos = remainingBackoffNanos > 0
+                        ? Math.min(heartbeatIntervalNanos, remainingBackoffNanos)
+                        : heartbeatIntervalNanos;
+                if (wakeUp.tryAcquire(pauseNanos, TimeUnit.NANOSECONDS)) {
                     wakeUp.drainPermits();
                 }
             }
@@ -260,35 +262,15 @@ public final class FollowerSupervisor {
      */
     private void supervise(List<FollowedCache> currentCaches, long heartbeatIntervalNanos) throws InterruptedException {
         long nowNanos = nanoClock.getAsLong();
-        // The TTL of a cache's status key shows when any follower last confirmed that it had missed no change.
-        dependencies
-                .scripts()
-                .read(currentCaches.stream().map(FollowedCache::statusKey).toList())
-                .thenAccept(statuses -> currentCaches.forEach(cache -> {
-                    FollowerScripts.Expiring status = statuses.get(cache.statusKey());
-                    // The catalog first, so that a cache that is proven already uses the follower's tokens.
-                    boolean isInUse =
-                            cache.onPublishedCatalog(status == null || status.ttlMillis() < 0 ? null : status.value());
-                    cache.onProofTtl(status != null && isInUse ? status.ttlMillis() : -1, nowNanos);
-                }));
+        updateStatuses(currentCaches, nowNanos);
         updateSchemas(currentCaches);
         String redisError = entries.takePersistentError();
         if (redisError != null) {
             currentCaches.forEach(cache -> cache.onRedisError(redisError));
         }
-        Follower running = follower;
-        if (running != null && running.hasEnded()) {
-            // Restart quickly if the follower had been working. Otherwise double the backoff.
-            backoffNanos = running.hasReceivedHeartbeat()
-                    ? MIN_BACKOFF_NANOS
-                    : Math.min(MAX_BACKOFF_NANOS, 2 * Math.max(backoffNanos, MIN_BACKOFF_NANOS));
-            retryAtNanos = nowNanos + backoffNanos;
-            log.debug(
-                    "The change log follower stopped; retrying in {} ms", TimeUnit.NANOSECONDS.toMillis(backoffNanos));
+        if (follower != null && follower.hasEnded()) {
+            scheduleRetry(follower, nowNanos);
             follower = null;
-            if (!running.hasReceivedHeartbeat()) {
-                election.resign(); // another process may do better
-            }
         }
         if (predecessor != null && (follower == null || predecessor.hasEnded() || predecessor.overlaps(follower))) {
             stopPredecessor();
@@ -315,6 +297,32 @@ public final class FollowerSupervisor {
         } else if (follower == null && !closed) {
             log.debug("Starting the change log follower (caches: {})", currentCaches.size());
             follower = new Follower(dependencies, currentCaches, heartbeatIntervalNanos, wakeUp::release);
+        }
+    }
+
+    /** The TTL of a cache's status key shows when any follower last confirmed that it had missed no change. */
+    private void updateStatuses(List<FollowedCache> currentCaches, long nowNanos) {
+        dependencies
+                .scripts()
+                .read(currentCaches.stream().map(FollowedCache::statusKey).toList())
+                .thenAccept(statuses -> currentCaches.forEach(cache -> {
+                    FollowerScripts.Expiring status = statuses.get(cache.statusKey());
+                    // The catalog first, so that a cache that is proven already uses the follower's tokens.
+                    boolean isInUse =
+                            cache.onPublishedCatalog(status == null || status.ttlMillis() < 0 ? null : status.value());
+                    cache.onProofTtl(status != null && isInUse ? status.ttlMillis() : -1, nowNanos);
+                }));
+    }
+
+    /** Restarts quickly if the follower had been working. Otherwise doubles the backoff. */
+    private void scheduleRetry(Follower ended, long nowNanos) {
+        backoffNanos = ended.hasReceivedHeartbeat()
+                ? MIN_BACKOFF_NANOS
+                : Math.min(MAX_BACKOFF_NANOS, 2 * Math.max(backoffNanos, MIN_BACKOFF_NANOS));
+        retryAtNanos = nowNanos + backoffNanos;
+        log.debug("The change log follower stopped; retrying in {} ms", TimeUnit.NANOSECONDS.toMillis(backoffNanos));
+        if (!ended.hasReceivedHeartbeat()) {
+            election.resign(); // another process may do better
         }
     }
 

@@ -5,6 +5,10 @@ import dev.lockstep.readthrough.DatabaseException.Reason;
 import dev.lockstep.readthrough.internal.cache.config.TimeAndRandom;
 import dev.lockstep.readthrough.internal.cache.jdbc.Dialect;
 import dev.lockstep.readthrough.internal.cache.jdbc.OwnTables;
+import dev.lockstep.readthrough.internal.follow.log.ChangeLog;
+import dev.lockstep.readthrough.internal.follow.log.LogContext;
+import dev.lockstep.readthrough.internal.follow.log.SetUpProblems;
+import dev.lockstep.readthrough.internal.follow.log.WrongSetUpException;
 import dev.lockstep.readthrough.internal.follow.rule.Rule;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -40,11 +44,8 @@ public record GateFailures(DataSource gateSource, ChangeLogSettings settings, Ti
             try (Connection ofWriters = settings.dataSource().getConnection()) {
                 sql.addAll(tables.grantSql(ofWriters));
             }
-            String report = SetUpReport.of(
-                    failure,
-                    sql,
-                    settings.createLogContext(tables.dialect(), tables.schema(), timeAndRandom),
-                    Map.of(cache, rules));
+            LogContext logs = settings.createLogContext(tables.dialect(), tables.schema(), timeAndRandom);
+            String report = report(failure, sql, logs, Map.of(cache, rules));
             return new DatabaseException(
                     failure.reason(),
                     "The cache '" + cache + "' cannot follow the database change log. " + report,
@@ -55,5 +56,28 @@ public record GateFailures(DataSource gateSource, ChangeLogSettings settings, Ti
             Thread.currentThread().interrupt();
         }
         return failure;
+    }
+
+    /**
+     * Checks the log, and describes its problems together with that of Lockstep's own tables.
+     *
+     * @param tablesSql creates those tables and grants access to them. It is printed first, since the follower's grants need them
+     */
+    private static String report(
+            SQLException tablesError, List<String> tablesSql, LogContext logs, Map<String, List<Rule>> rulesByCache)
+            throws InterruptedException {
+        SetUpProblems problems = new SetUpProblems();
+        problems.add(SetUpProblems.describe(tablesError), tablesSql.toArray(String[]::new));
+        try (ChangeLog log = ChangeLogs.create(logs, rulesByCache, null)) {
+            log.check(warning -> {}); // the start that succeeds logs them
+        } catch (SQLException e) {
+            if (e instanceof WrongSetUpException refusal && refusal.problems != null) {
+                problems.addAll(refusal.problems);
+            } else {
+                problems.add(SetUpProblems.describe(e));
+            }
+        }
+        problems.removeMessagesStartingWith(LogContext.GATE_ACCESS_PREFIX); // the same cause
+        return problems.toReport(logs.setUpContext());
     }
 }

@@ -19,31 +19,18 @@ import java.util.stream.Collectors;
  *
  * <p>A deletion counts only if it ran under the replication ID recorded in the gate, since readers trust only that primary. Otherwise it is
  * retried. After the timeout the slots are closed in the gate, which makes readers bypass Redis.
+ *
+ * @param redisTimeoutNanos how long Redis may be unreachable before the slots are closed
  */
-final class PostCommitInvalidator {
+record PostCommitInvalidator(
+        DatabaseGate gate,
+        RedisEntries entries,
+        BooleanSupplier isCluster,
+        LongSupplier nanoClock,
+        long redisTimeoutNanos) {
 
     /** A batch of this size keeps a server busy for about a millisecond. */
     private static final int BATCH_SIZE = 2_000;
-
-    private final DatabaseGate gate;
-    private final RedisEntries entries;
-    private final BooleanSupplier isCluster;
-    private final LongSupplier nanoClock;
-    private final long redisTimeoutNanos;
-
-    /** @param redisTimeoutNanos how long Redis may be unreachable before the slots are closed */
-    PostCommitInvalidator(
-            DatabaseGate gate,
-            RedisEntries entries,
-            BooleanSupplier isCluster,
-            LongSupplier nanoClock,
-            long redisTimeoutNanos) {
-        this.gate = gate;
-        this.entries = entries;
-        this.isCluster = isCluster;
-        this.nanoClock = nanoClock;
-        this.redisTimeoutNanos = redisTimeoutNanos;
-    }
 
     /** Returns when no process trusts an earlier entry of these keys, except in its in-process caches. */
     void delete(List<RedisKey> redisKeys) throws SQLException, InterruptedException {
@@ -73,9 +60,8 @@ final class PostCommitInvalidator {
         // Other processes cache the gate for VALIDITY_NANOS. Wait until the slots' current gate entries (their epochs)
         // are that old, so that no process still trusts earlier ones.
         Long epochsKnownSinceNanos = state.epochsKnownSinceNanos();
-        TimeUnit.NANOSECONDS.sleep(
-                epochsKnownSinceNanos == null
-                        ? 0
-                        : epochsKnownSinceNanos + GateSnapshot.VALIDITY_NANOS - nanoClock.getAsLong());
+        if (epochsKnownSinceNanos != null) {
+            TimeUnit.NANOSECONDS.sleep(epochsKnownSinceNanos + GateSnapshot.VALIDITY_NANOS - nanoClock.getAsLong());
+        }
     }
 }

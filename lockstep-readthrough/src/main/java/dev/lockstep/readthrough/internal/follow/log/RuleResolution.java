@@ -52,6 +52,14 @@ public final class RuleResolution {
         return rule.isPattern() ? toleratedProblems : problems;
     }
 
+    /**
+     * @param clause completes a sentence whose subject is the rule
+     * @param sql the statements that fix the problem
+     */
+    public void report(Rule rule, String clause, String... sql) {
+        problemsOf(rule).add(rule, clause, sql);
+    }
+
     /** The rule's columns among those of a table; null if one is missing. */
     public static @Nullable List<Column> findColumns(Rule rule, List<Column> columns, boolean likePostgresql) {
         List<String> names = columns.stream().map(Column::name).toList();
@@ -72,12 +80,10 @@ public final class RuleResolution {
                 .filter(column -> column.resolveAmong(names, true) == null)
                 .map(SqlIdentifier::toString)
                 .collect(Collectors.joining(" or "));
-        problemsOf(rule)
-                .add(
-                        rule,
-                        "refers to the unknown column " + missing + ". Available columns: "
-                                + String.join(", ", names)
-                                + ". If you meant literal text, put it in single quotes");
+        report(
+                rule,
+                "refers to the unknown column " + missing + ". Available columns: " + String.join(", ", names)
+                        + ". If you meant literal text, put it in single quotes");
     }
 
     public void warnOfTableWithoutColumn(Rule rule, String table) {
@@ -116,12 +122,10 @@ public final class RuleResolution {
         Set<KeyKind> kinds = EnumSet.noneOf(KeyKind.class);
         for (Column column : inEachTable) {
             if (column.kind == null) {
-                problemsOf(rule)
-                        .add(
-                                rule,
-                                "uses the generated column " + column.name + ", which is not in the change log. Use"
-                                        + " another column, or write "
-                                        + rule.qualifiedTable() + "(*)");
+                report(
+                        rule,
+                        "uses the generated column " + column.name + ", which is not in the change log. Use"
+                                + " another column, or write " + rule.qualifiedTable() + "(*)");
                 return KeyKind.OPAQUE;
             }
             kinds.add(column.kind);

@@ -44,23 +44,23 @@ public record Login(
         }
         String address =
                 url != null ? url : nonEmptyOr(invokeFirstGetter(pool, "getJdbcUrl", "getUrl", "getURL"), fallback.url);
-        Login login = new Login(withoutMaskedSecrets(String.valueOf(address)), null, null, driverProperties);
+        String unmasked = withoutMaskedSecrets(String.valueOf(address));
         if (user != null) { // credentials in the URL would override this user
             driverProperties.remove("password");
             return new Login(
-                    withoutParameter(withoutParameter(login.url, "user"), "password"),
-                    user,
-                    password,
-                    driverProperties);
+                    withoutParameter(withoutParameter(unmasked, "user"), "password"), user, password, driverProperties);
         }
+        String poolUser = nonEmptyOr(invokeFirstGetter(pool, "getUsername", "getUser"), fallback.user);
         if (password != null) {
-            login = new Login(withoutParameter(login.url, "password"), null, null, driverProperties);
+            return new Login(withoutParameter(unmasked, "password"), poolUser, password, driverProperties);
         }
-        return new Login(
-                login.url,
-                nonEmptyOr(invokeFirstGetter(pool, "getUsername", "getUser"), fallback.user),
-                password != null ? password : nonEmptyOr(invokeFirstGetter(pool, "getPassword"), null),
-                driverProperties);
+        String poolPassword = nonEmptyOr(invokeFirstGetter(pool, "getPassword"), null);
+        return new Login(unmasked, poolUser, poolPassword, driverProperties);
+    }
+
+    /** The login that the DataSource itself uses. */
+    public static Login ofPool(DataSource source, Login fallback) {
+        return of(source, fallback, null, null, null);
     }
 
     /** The URL, the user and the TLS properties that a connection of this DataSource reports. */

@@ -177,7 +177,10 @@ public final class MysqlTlsSettings {
         if (get("useSSL") != null && !isOn("useSSL")) {
             return Mode.DISABLED;
         }
-        return isOn("verifyServerCertificate") ? Mode.VERIFY_CA : isOn("requireSSL") ? Mode.REQUIRED : Mode.PREFERRED;
+        if (isOn("verifyServerCertificate")) {
+            return Mode.VERIFY_CA;
+        }
+        return isOn("requireSSL") ? Mode.REQUIRED : Mode.PREFERRED;
     }
 
     /** The legacy spellings override {@code sslMode}, except for that of a host. */

@@ -56,20 +56,13 @@ final class BinlogDecoder extends EventDeserializer {
      * @param onFailure receives the reason why the stream has ended
      */
     BinlogDecoder(BinlogEventHandler handler, Consumer<Event> listener, Consumer<Throwable> onFailure) {
-        this(handler, listener, onFailure, new EnumMap<>(EventType.class), new LRUCache<>(100, 0.75f, 10_000));
-    }
-
-    private BinlogDecoder(
-            BinlogEventHandler handler,
-            Consumer<Event> listener,
-            Consumer<Throwable> onFailure,
-            Map<EventType, EventDataDeserializer> deserializers,
-            Map<Long, TableMapEventData> tables) {
-        super(
-                new EventHeaderV4Deserializer(),
-                new NullEventDataDeserializer(),
-                withMetadataDeserializers(deserializers),
-                tables);
+        // The superclass keeps these maps, and so also sees the entries that are added after its constructor.
+        Map<Long, TableMapEventData> tables = new LRUCache<>(100, 0.75f, 10_000);
+        Map<EventType, EventDataDeserializer> deserializers = new EnumMap<>(EventType.class);
+        deserializers.put(EventType.FORMAT_DESCRIPTION, new FormatDescriptionEventDataDeserializer());
+        deserializers.put(EventType.QUERY, new QueryEventDataDeserializer());
+        deserializers.put(EventType.TABLE_MAP, new TableMapEventDataDeserializer());
+        super(new EventHeaderV4Deserializer(), new NullEventDataDeserializer(), deserializers, tables);
         this.handler = handler;
         this.listener = listener;
         this.onFailure = onFailure;
@@ -90,14 +83,6 @@ final class BinlogDecoder extends EventDeserializer {
                 (type, delegate) -> EventType.isRowMutation(type) ? in -> decodeRows(in, delegate) : delegate);
         deserializers.put(EventType.TABLE_MAP, this::decodeTableMap);
         deserializers.put(EventType.TRANSACTION_PAYLOAD, this::decodeTransaction);
-    }
-
-    private static Map<EventType, EventDataDeserializer> withMetadataDeserializers(
-            Map<EventType, EventDataDeserializer> deserializers) {
-        deserializers.put(EventType.FORMAT_DESCRIPTION, new FormatDescriptionEventDataDeserializer());
-        deserializers.put(EventType.QUERY, new QueryEventDataDeserializer());
-        deserializers.put(EventType.TABLE_MAP, new TableMapEventDataDeserializer());
-        return deserializers;
     }
 
     /**

@@ -151,40 +151,48 @@ final class BinlogEventHandler {
     void onEvent(Event event) throws LogGapException {
         Pattern tableNames = ensureMetadataLoaded();
         EventData data = event.getData();
-        EventType type = event.getHeader().getEventType();
-        if (data instanceof TableMapEventData table) {
-            onTableMap(table);
-        } else if (data instanceof WriteRowsEventData rows) {
-            rows.getRows()
-                    .forEach(
-                            row -> onRowChanged(rows.getTableId(), null, new RowImage(rows.getIncludedColumns(), row)));
-        } else if (data instanceof DeleteRowsEventData rows) {
-            rows.getRows()
-                    .forEach(
-                            row -> onRowChanged(rows.getTableId(), new RowImage(rows.getIncludedColumns(), row), null));
-        } else if (data instanceof UpdateRowsEventData rows) {
-            rows.getRows()
-                    .forEach(row -> onRowChanged(
-                            rows.getTableId(),
-                            new RowImage(rows.getIncludedColumnsBeforeUpdate(), row.getKey()),
-                            new RowImage(rows.getIncludedColumns(), row.getValue())));
-        } else if (data instanceof QueryEventData query) {
-            // Another schema may have a table of the same name.
-            boolean mentionsFollowedSchema = schemaPattern
-                    .matcher(query.getDatabase() + " " + query.getSql())
-                    .find();
-            onStatement(query.getSql(), mentionsFollowedSchema ? tableNames : StatementEffect.MATCH_NOTHING);
-            if (mentionsFollowedSchema && StatementEffect.mayReplaceView(query.getSql())) {
-                cacheNames.forEach(cache ->
-                        buffer.addClear(cache, ClearCause.DDL, "a DDL statement may have replaced" + " an SQL view"));
+        switch (data) {
+            case TableMapEventData table -> onTableMap(table);
+            case WriteRowsEventData rows -> {
+                for (Serializable[] row : rows.getRows()) {
+                    onRowChanged(rows.getTableId(), null, new RowImage(rows.getIncludedColumns(), row));
+                }
             }
-        } else if (type == EventType.PARTIAL_UPDATE_ROWS_EVENT) {
-            tablesById
-                    .values()
-                    .forEach(table -> table.dependencies.forEach(dependency -> buffer.addClear(
-                            dependency.cache(),
-                            ClearCause.NO_KEYS,
-                            "the binlog contains a partial JSON update that may affect " + table.name)));
+            case DeleteRowsEventData rows -> {
+                for (Serializable[] row : rows.getRows()) {
+                    onRowChanged(rows.getTableId(), new RowImage(rows.getIncludedColumns(), row), null);
+                }
+            }
+            case UpdateRowsEventData rows -> {
+                for (Map.Entry<Serializable[], Serializable[]> row : rows.getRows()) {
+                    RowImage before = new RowImage(rows.getIncludedColumnsBeforeUpdate(), row.getKey());
+                    onRowChanged(rows.getTableId(), before, new RowImage(rows.getIncludedColumns(), row.getValue()));
+                }
+            }
+            case QueryEventData query -> onQuery(query, tableNames);
+            case null, default -> onOtherEvent(event);
+        }
+    }
+
+    private void onQuery(QueryEventData query, Pattern tableNames) throws LogGapException {
+        // Another schema may have a table of the same name.
+        boolean mentionsFollowedSchema = schemaPattern
+                .matcher(query.getDatabase() + " " + query.getSql())
+                .find();
+        onStatement(query.getSql(), mentionsFollowedSchema ? tableNames : StatementEffect.MATCH_NOTHING);
+        if (mentionsFollowedSchema && StatementEffect.mayReplaceView(query.getSql())) {
+            cacheNames.forEach(
+                    cache -> buffer.addClear(cache, ClearCause.DDL, "a DDL statement may have replaced an SQL view"));
+        }
+    }
+
+    private void onOtherEvent(Event event) throws LogGapException {
+        EventType type = event.getHeader().getEventType();
+        if (type == EventType.PARTIAL_UPDATE_ROWS_EVENT) {
+            for (MappedTable table : tablesById.values()) {
+                String detail = "the binlog contains a partial JSON update that may affect " + table.name;
+                table.dependencies.forEach(each -> buffer.addClear(each.cache(), ClearCause.NO_KEYS, detail));
+            }
         } else if (type == EventType.XID) {
             tablesById.clear(); // each transaction names its tables again
         } else if (!IGNORED_EVENT_TYPES.contains(type.name())
@@ -247,15 +255,13 @@ final class BinlogEventHandler {
         return !affected.isEmpty();
     }
 
-    /** A row before or after a change. It may lack columns. */
-    private static final class RowImage {
-        private final BitSet included;
-        private final Serializable[] values;
-
-        RowImage(BitSet included, Serializable[] values) {
-            this.included = included;
-            this.values = values;
-        }
+    /**
+     * A row before or after a change. It may lack columns.
+     *
+     * @param values of the included columns only
+     */
+    @SuppressWarnings("ArrayRecordComponent")
+    private record RowImage(BitSet included, Serializable[] values) {
 
         boolean has(int column) {
             return included.get(column);
@@ -263,8 +269,6 @@ final class BinlogEventHandler {
 
         @Nullable
         Serializable get(int column) {
-            // The array holds only the included columns, so the index is the number of included columns before this
-            // one.
             return values[included.get(0, column).cardinality()];
         }
     }
@@ -282,20 +286,22 @@ final class BinlogEventHandler {
                 && token > 0) {
             buffer.addHeartbeat(token);
         }
-        // A key column names the keys to invalidate. A whole-table dependency always clears the cache. The parent of a
-        // foreign key clears it only if the change cascades, since the binlog omits cascaded changes.
         for (MysqlTables.Dependency dependency : table.dependencies) {
-            if (dependency instanceof MysqlTables.KeyColumns keyed) {
-                invalidateKeys(table, keyed, before, after);
-            } else if (!(dependency instanceof MysqlTables.CascadeParent parent)) {
-                buffer.addClear(dependency.cache(), ClearCause.TABLE, table.name);
-            } else if (before != null
-                    && (after == null
-                            ? parent.onDelete()
-                            : anyColumnDiffers(parent.cascadingColumns(), before, after))) {
-                buffer.addClear(dependency.cache(), ClearCause.CASCADE, table.name);
+            switch (dependency) {
+                case MysqlTables.KeyColumns keyed -> invalidateKeys(table, keyed, before, after);
+                case MysqlTables.WholeTable whole -> buffer.addClear(whole.cache(), ClearCause.TABLE, table.name);
+                case MysqlTables.CascadeParent parent -> {
+                    if (before != null && cascades(parent, before, after)) {
+                        buffer.addClear(parent.cache(), ClearCause.CASCADE, table.name);
+                    }
+                }
             }
         }
+    }
+
+    /** Whether a delete or an update also changes child rows, which the binlog omits. */
+    private static boolean cascades(MysqlTables.CascadeParent parent, RowImage before, @Nullable RowImage after) {
+        return after == null ? parent.onDelete() : anyColumnDiffers(parent.cascadingColumns(), before, after);
     }
 
     private static boolean anyColumnDiffers(List<Integer> columns, RowImage before, RowImage after) {

@@ -36,19 +36,8 @@ import javax.net.ssl.X509TrustManager;
 import org.jspecify.annotations.Nullable;
 
 /** Encrypts a binlog connection with a JDBC driver's settings. It reads the key stores for each connection, since they may be replaced. */
-final class BinlogTls implements SSLSocketFactory {
-
-    private final MysqlHost host;
-    private final SSLContext context;
-    private final List<String> protocols;
-    private final List<String> cipherSuites;
-
-    private BinlogTls(MysqlHost host, SSLContext context, List<String> protocols, List<String> cipherSuites) {
-        this.host = host;
-        this.context = context;
-        this.protocols = protocols;
-        this.cipherSuites = cipherSuites;
-    }
+record BinlogTls(MysqlHost host, SSLContext context, List<String> protocols, List<String> cipherSuites)
+        implements SSLSocketFactory {
 
     /**
      * Makes the client use TLS if the settings require it, or the JDBC connection has it.
@@ -106,15 +95,24 @@ final class BinlogTls implements SSLSocketFactory {
 
     private static X509TrustManager trustedIssuers(MysqlTlsSettings settings)
             throws IOException, GeneralSecurityException {
-        Store store = settings.trustStore();
-        String pem = settings.serverCertificates();
         TrustManagerFactory factory = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-        factory.init(store != null ? load(store) : pem != null ? loadPem(pem) : null);
+        factory.init(trustStore(settings));
         return Stream.of(factory.getTrustManagers())
                 .filter(X509TrustManager.class::isInstance)
                 .map(X509TrustManager.class::cast)
                 .findFirst()
                 .orElseThrow(() -> new GeneralSecurityException("The JVM has no trust manager for X.509"));
+    }
+
+    /** Null for that of the JVM. */
+    private static @Nullable KeyStore trustStore(MysqlTlsSettings settings)
+            throws IOException, GeneralSecurityException {
+        Store store = settings.trustStore();
+        if (store != null) {
+            return load(store);
+        }
+        String pem = settings.serverCertificates();
+        return pem == null ? null : loadPem(pem);
     }
 
     private static KeyManager @Nullable [] keyManagers(MysqlTlsSettings settings)
@@ -165,17 +163,12 @@ final class BinlogTls implements SSLSocketFactory {
     private static InputStream open(String location) throws IOException {
         if (location.startsWith("classpath:")) {
             String name = location.replaceFirst("^classpath:/?", "");
-            InputStream resource = Stream.of(
-                            Thread.currentThread().getContextClassLoader(), BinlogTls.class.getClassLoader())
+            return Stream.of(Thread.currentThread().getContextClassLoader(), BinlogTls.class.getClassLoader())
                     .filter(Objects::nonNull)
                     .map(loader -> loader.getResourceAsStream(name))
                     .filter(Objects::nonNull)
                     .findFirst()
-                    .orElse(null);
-            if (resource == null) {
-                throw new FileNotFoundException(location);
-            }
-            return resource;
+                    .orElseThrow(() -> new FileNotFoundException(location));
         }
         try {
             return new URL(location).openStream();

@@ -111,30 +111,23 @@ public final class MysqlLog implements ChangeLog {
         }
         problems.reportIfFatal(context.setUpContext());
         problems.warnings().forEach(warnings);
-        Map.of(
-                        "log_bin_compress", "ON",
-                        "binlog_row_value_options", "PARTIAL_JSON",
-                        "binlog_row_image", "MINIMAL")
-                .forEach((setting, value) -> {
-                    if (hasSetting(setting, value)) {
-                        warnings.accept(setting + " is " + value
-                                + ", so Lockstep cannot read the key columns of some changed rows from the binlog."
-                                + " Each such change clears the whole cache. To avoid this, set " + setting
-                                + " to " + recommendedValue(setting));
-                    }
-                });
-        return new CheckResult(
-                resolved,
-                LogContext.parseGateRow(Row.queryOne(connection(), context.gateQuery()))
-                        .server());
+        warnIfHidesKeys("log_bin_compress", "ON", "OFF", warnings);
+        warnIfHidesKeys("binlog_row_value_options", "PARTIAL_JSON", "an empty string", warnings);
+        warnIfHidesKeys("binlog_row_image", "MINIMAL", "FULL", warnings);
+        return new CheckResult(resolved, readGate().server());
     }
 
-    private static String recommendedValue(String setting) {
-        return switch (setting) {
-            case "binlog_row_image" -> "FULL";
-            case "log_bin_compress" -> "OFF";
-            default -> "an empty string";
-        };
+    private void warnIfHidesKeys(String setting, String harmful, String recommended, Consumer<String> warnings) {
+        if (hasSetting(setting, harmful)) {
+            warnings.accept(setting + " is " + harmful
+                    + ", so Lockstep cannot read the key columns of some changed rows from the binlog."
+                    + " Each such change clears the whole cache. To avoid this, set " + setting + " to " + recommended);
+        }
+    }
+
+    /** Throws unless this is the primary. */
+    private GateReply readGate() throws SQLException {
+        return LogContext.parseGateRow(Row.queryOne(connection(), context.gateQuery()));
     }
 
     private MysqlSetUp setUp(SetUpProblems problems) {
@@ -144,6 +137,7 @@ public final class MysqlLog implements ChangeLog {
     /** How a check reaches the server. If that refuses the follower's login, it goes on with a connection of the application. */
     private enum Access {
         OWN_LOGIN,
+        /** The application has the follower's account, so its connection shows the follower's privileges. */
         SAME_ACCOUNT,
         OTHER_ACCOUNT
     }
@@ -286,9 +280,7 @@ public final class MysqlLog implements ChangeLog {
         SetUpProblems problems = new SetUpProblems();
         connect(login, problems);
         problems.throwIfFatal();
-        // Throws if the server is not the primary.
-        String server = LogContext.parseGateRow(Row.queryOne(connection(), context.gateQuery()))
-                .server();
+        String server = readGate().server();
         if (discovery != null) {
             rulesByCache = discovery.addRules(server, this::queryAll, rulesByCache);
         }
@@ -338,7 +330,7 @@ public final class MysqlLog implements ChangeLog {
             throw tableAltered(); // clears the caches, and restarts the follower
         }
         writeToken(token);
-        return LogContext.parseGateRow(Row.queryOne(connection(), context.gateQuery()));
+        return readGate();
     }
 
     /** Resolves the invalid caches again, since a grant or a new table may have made their rules valid. */
@@ -373,14 +365,12 @@ public final class MysqlLog implements ChangeLog {
     }
 
     private void writeToken(long token) throws SQLException {
+        String sql = "update " + context.gateSql().table() + " set version = " + token + " where id = 2 and not "
+                + context.gateSql().refusesWritesExpression();
         try (Statement update = connection().createStatement()) {
-            if (update.executeUpdate("update " + context.gateSql().table() + " set version = " + token
-                            + " where id = 2 and not " + context.gateSql().refusesWritesExpression())
-                    == 0) {
-                throw new SQLException(
-                        "The change log follower cannot update its heartbeat row in lockstep_gate: the server is"
-                                + " read-only, or"
-                                + " the row was deleted");
+            if (update.executeUpdate(sql) == 0) {
+                throw new SQLException("The change log follower cannot update its heartbeat row in lockstep_gate: the"
+                        + " server is read-only, or the row was deleted");
             }
         }
     }

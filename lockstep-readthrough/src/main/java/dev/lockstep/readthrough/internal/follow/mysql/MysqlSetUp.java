@@ -122,18 +122,12 @@ record MysqlSetUp(Map<String, String> variables, String account, LogContext cont
      */
     void grantTables(Connection ofApplication, Map<String, List<Rule>> rulesByCache, List<MysqlTables.Table> visible)
             throws SQLException {
-        MysqlTables.read(
-                        ofApplication,
-                        context.schemas().get(0),
-                        account,
-                        schema -> true,
-                        rulesByCache,
-                        new SetUpProblems())
-                .dependenciesByTable()
-                .keySet()
-                .stream()
+        String defaultSchema = context.schemas().getFirst();
+        MysqlTables tables = MysqlTables.read(
+                ofApplication, defaultSchema, account, schema -> true, rulesByCache, new SetUpProblems());
+        tables.dependenciesByTable().keySet().stream()
                 .filter(table -> !visible.contains(table))
-                .map(table -> "grant select on " + table.quoted() + " to " + account)
+                .map(table -> table.grantSelectSql(account))
                 .sorted()
                 .forEach(problems::addSql);
     }

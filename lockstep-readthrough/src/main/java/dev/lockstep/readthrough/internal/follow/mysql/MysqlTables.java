@@ -42,6 +42,10 @@ public record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, Chan
             return quote(schema) + "." + quote(name);
         }
 
+        String grantSelectSql(String account) {
+            return "grant select on " + quoted() + " to " + account;
+        }
+
         static String quote(String name) {
             return "`" + name.replace("`", "``") + "`";
         }
@@ -129,13 +133,15 @@ public record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, Chan
             throws SQLException {
         Map<Table, List<Dependency>> dependenciesByTable = new HashMap<>();
         ChangeLog.ResolvedRules rules = new ChangeLog.ResolvedRules(new HashMap<>(), new HashMap<>());
-        Map<List<String>, List<Row>> results = new HashMap<>();
+        Map<List<String>, List<Row>> rowsByQuery = new HashMap<>();
         for (Map.Entry<String, List<Rule>> cache : rulesByCache.entrySet()) {
-            RuleResolver resolver = new RuleResolver(connection, results, schema, account, isLogged, cache.getKey());
+            RuleResolution result = new RuleResolution(cache.getKey());
+            RuleResolver resolver =
+                    new RuleResolver(connection, rowsByQuery, schema, account, isLogged, result, new HashMap<>());
             for (Rule rule : cache.getValue()) {
                 resolver.resolve(rule);
             }
-            if (resolver.result.addTo(rules, problems)) {
+            if (result.addTo(rules, problems)) {
                 resolver.dependenciesByTable.forEach((table, dependencies) -> dependenciesByTable
                         .computeIfAbsent(table, any -> new ArrayList<>())
                         .addAll(dependencies));
@@ -209,32 +215,19 @@ public record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, Chan
         return wildcardByTable;
     }
 
-    /** Resolves the rules of one cache. */
-    private static final class RuleResolver {
-        final RuleResolution result;
-        final Map<Table, Set<Dependency>> dependenciesByTable = new HashMap<>();
-        private final Connection connection;
-        private final String schema;
-        private final String account;
-        private final Predicate<String> isLogged;
-
-        /** By query and parameters. Shared, since many rules name the same tables and parents. */
-        private final Map<List<String>, List<Row>> results;
-
-        RuleResolver(
-                Connection connection,
-                Map<List<String>, List<Row>> results,
-                String schema,
-                String account,
-                Predicate<String> isLogged,
-                String cache) {
-            this.results = results;
-            this.connection = connection;
-            this.schema = schema;
-            this.account = account;
-            this.isLogged = isLogged;
-            this.result = new RuleResolution(cache);
-        }
+    /**
+     * Resolves the rules of one cache into {@code result} and {@code dependenciesByTable}.
+     *
+     * @param rowsByQuery by query and parameters. All caches share it, since many rules name the same tables and parents
+     */
+    private record RuleResolver(
+            Connection connection,
+            Map<List<String>, List<Row>> rowsByQuery,
+            String schema,
+            String account,
+            Predicate<String> isLogged,
+            RuleResolution result,
+            Map<Table, Set<Dependency>> dependenciesByTable) {
 
         void resolve(Rule rule) throws SQLException {
             Map<Table, String> wildcardByTable = findTables(rule);
@@ -287,7 +280,7 @@ public record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, Chan
                         }
                     });
             if (wildcardByTable.isEmpty()) {
-                result.problemsOf(rule).add(rule, "matches no table visible to the user " + account);
+                result.report(rule, "matches no table visible to the user " + account);
             }
             return wildcardByTable;
         }
@@ -295,23 +288,17 @@ public record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, Chan
         private @Nullable Table findTable(Rule rule, SqlIdentifier schemaName, SqlIdentifier name) throws SQLException {
             List<Row> tables = query(TABLES_QUERY, name.toLike());
             Row schemaRow = Row.findByName(tables, 0, schemaName, false);
-            Row tableRow = schemaRow == null
-                    ? null
-                    : Row.findByName(
-                            tables.stream()
-                                    .filter(row -> row.text(0).equals(schemaRow.text(0)))
-                                    .toList(),
-                            1,
-                            name,
-                            false);
+            List<Row> inSchema = tables.stream()
+                    .filter(row -> schemaRow != null && row.text(0).equals(schemaRow.text(0)))
+                    .toList();
+            Row tableRow = Row.findByName(inSchema, 1, name, false);
             if (tableRow == null) {
                 Table missing = new Table(schemaName.text(), name.text());
-                result.problemsOf(rule)
-                        .add(
-                                rule,
-                                "needs the table " + missing + ". The table does not exist, or the user " + account
-                                        + " has no access to it",
-                                "grant select on " + missing.quoted() + " to " + account);
+                result.report(
+                        rule,
+                        "needs the table " + missing + ". The table does not exist, or the user " + account
+                                + " has no access to it",
+                        missing.grantSelectSql(account));
                 return null;
             }
             return checkTable(rule, tableRow);
@@ -319,21 +306,20 @@ public record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, Chan
 
         private @Nullable Table checkTable(Rule rule, Row tableRow) {
             Table table = new Table(tableRow.text(0), tableRow.text(1));
-            if (!tableRow.text(2).equals("InnoDB")) {
-                result.problemsOf(rule)
-                        .add(
-                                rule,
-                                "refers to " + table + ", which is not an InnoDB table ("
-                                        + (tableRow.text(2).equals("a view") ? "it is " : "its engine is ")
-                                        + tableRow.text(2) + "). List the InnoDB tables that the values come from");
+            String engine = tableRow.text(2);
+            if (!engine.equals("InnoDB")) {
+                result.report(
+                        rule,
+                        "refers to " + table + ", which is not an InnoDB table ("
+                                + (engine.equals("a view") ? "it is " : "its engine is ") + engine
+                                + "). List the InnoDB tables that the values come from");
                 return null;
             }
             if (!isLogged.test(table.schema())) {
-                result.problemsOf(rule)
-                        .add(
-                                rule,
-                                "needs " + table + ", which binlog_do_db or binlog_ignore_db excludes from the"
-                                        + " binlog. Change that setting so that the table's database is logged");
+                result.report(
+                        rule,
+                        "needs " + table + ", which binlog_do_db or binlog_ignore_db excludes from the"
+                                + " binlog. Change that setting so that the table's database is logged");
             }
             return table;
         }
@@ -341,12 +327,12 @@ public record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, Chan
         private List<Row> query(String sql, String... parameters) throws SQLException {
             List<String> key =
                     Stream.concat(Stream.of(sql), Stream.of(parameters)).toList();
-            List<Row> rows = results.get(key);
+            List<Row> rows = rowsByQuery.get(key);
             if (rows == null) {
                 rows = parameters.length == 0
                         ? Row.executeUnprepared(connection, Row.TAG + sql)
                         : Row.queryAll(connection, sql, parameters);
-                results.put(key, rows);
+                rowsByQuery.put(key, rows);
             }
             return rows;
         }
@@ -383,11 +369,10 @@ public record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, Chan
                 if (!"42000".equals(e.getSQLState())) {
                     throw e;
                 }
-                result.problemsOf(rule)
-                        .add(
-                                rule,
-                                "needs permission to read the definition of " + child + ", to check its foreign keys",
-                                "grant select on " + child.quoted() + " to " + account);
+                result.report(
+                        rule,
+                        "needs permission to read the definition of " + child + ", to check its foreign keys",
+                        child.grantSelectSql(account));
                 return;
             }
             for (Matcher foreignKey = FOREIGN_KEY.matcher(definition); foreignKey.find(); ) {
@@ -400,13 +385,8 @@ public record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, Chan
                         ? findTable(rule, schemaName, SqlIdentifier.parse(foreignKey.group(2)))
                         : null;
                 if (parent != null) {
-                    add(
-                            rule,
-                            parent,
-                            new CascadeParent(
-                                    result.cache,
-                                    onDelete,
-                                    onUpdate ? columnIndexes(parent, foreignKey.group(3)) : List.of()));
+                    List<Integer> columns = onUpdate ? columnIndexes(parent, foreignKey.group(3)) : List.of();
+                    add(rule, parent, new CascadeParent(result.cache, onDelete, columns));
                 }
             }
         }

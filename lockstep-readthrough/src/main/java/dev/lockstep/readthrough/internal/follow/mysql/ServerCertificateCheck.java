@@ -45,15 +45,14 @@ record ServerCertificateCheck(
     }
 
     private void checkHost(String host, X509Certificate certificate) throws CertificateException {
+        // MariaDB's driver looks for an address only among the addresses.
+        boolean acceptsDnsNames = !(isMariaDbDriver && isAddress(host));
         List<String> names = new ArrayList<>();
         for (List<?> entry : Objects.requireNonNullElse(certificate.getSubjectAlternativeNames(), List.<List<?>>of())) {
             boolean isAddress = entry.get(0).equals(IP_ADDRESS);
             if (isAddress || entry.get(0).equals(DNS_NAME)) {
                 String name = entry.get(1).toString();
-                // MariaDB's driver looks for an address only among the addresses.
-                if (isAddress
-                        ? isSameAddress(host, name)
-                        : !(isMariaDbDriver && isAddress(host)) && matches(host, name)) {
+                if (isAddress ? isSameAddress(host, name) : acceptsDnsNames && matches(host, name)) {
                     return;
                 }
                 names.add(name);

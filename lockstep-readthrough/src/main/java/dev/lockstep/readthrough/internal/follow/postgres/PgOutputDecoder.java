@@ -87,7 +87,7 @@ final class PgOutputDecoder {
                         dependency.cache(),
                         ClearCause.NO_KEYS,
                         "the WAL stream is missing "
-                                + (dependency.columns().size() == 1 ? "the column " : "one of" + " the columns ")
+                                + (dependency.columns().size() == 1 ? "the column " : "one of the columns ")
                                 + String.join(", ", dependency.columns()) + " of "
                                 + dependency.table());
             }

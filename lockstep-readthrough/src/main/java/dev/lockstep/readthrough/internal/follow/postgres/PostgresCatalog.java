@@ -19,7 +19,7 @@ record PostgresCatalog(PostgresQueries queries) {
      *
      * @param rootOid the table that the rule names
      * @param name qualified and quoted
-     * @param kind {@code relkind} and {@code relpersistence}
+     * @param kind {@code relkind} ({@code r} for an ordinary table, {@code p} for a partitioned one), then {@code relpersistence}
      * @param publishedRows {@code all}, {@code filtered}, or empty for none
      * @param identityPositions the columns of the index that is its replica identity
      * @param hasColumnList in any publication
@@ -49,6 +49,14 @@ record PostgresCatalog(PostgresQueries queries) {
 
         boolean isLogged() {
             return kind.equals("rp");
+        }
+
+        boolean isPublished() {
+            return !publishedRows.isEmpty();
+        }
+
+        boolean hasRowFilter() {
+            return publishedRows.equals("filtered");
         }
 
         boolean identityIndexHas(List<Column> columns) {

@@ -115,22 +115,21 @@ public final class PostgresLog implements ChangeLog {
         Login login = context.logins().get();
         SetUpProblems problems = new SetUpProblems();
         checkLogin(login, problems);
-        ResolvedRules resolved = PostgresTables.read(
-                        queries(),
-                        context.schemas(),
-                        rulesByCache,
-                        context.setUpContext().refusedRules(),
-                        problems)
+        Set<Rule> refusedRules = context.setUpContext().refusedRules();
+        ResolvedRules resolved = PostgresTables.read(queries(), context.schemas(), rulesByCache, refusedRules, problems)
                 .rules();
         if (problems.preventsStart()) {
-            rulesByCache.values().forEach(context.setUpContext().refusedRules()::addAll);
+            rulesByCache.values().forEach(refusedRules::addAll);
             new PostgresSetUp(queries(), context, problems).addOwnerNote();
         }
         problems.reportIfFatal(context.setUpContext());
         problems.warnings().forEach(warnings);
-        return new CheckResult(
-                resolved,
-                LogContext.parseGateRow(queries().queryOne(context.gateQuery())).server());
+        return new CheckResult(resolved, readGate().server());
+    }
+
+    /** Throws unless this is the primary. */
+    private GateReply readGate() throws SQLException {
+        return LogContext.parseGateRow(queries().queryOne(context.gateQuery()));
     }
 
     /** If the server refuses the follower's login, the check goes on with a connection of the application. */
@@ -186,13 +185,15 @@ public final class PostgresLog implements ChangeLog {
         SetUpProblems problems = new SetUpProblems();
         connect(login, problems);
         problems.throwIfFatal();
-        // Throws unless this is the primary.
-        String server =
-                LogContext.parseGateRow(queries().queryOne(context.gateQuery())).server();
+        String server = readGate().server();
         if (discovery != null) {
             rulesByCache = discovery.addRules(server, queries()::queryAll, rulesByCache);
         }
-        return PostgresTables.read(queries(), context.schemas(), rulesByCache, new SetUpProblems());
+        return readTables();
+    }
+
+    private PostgresTables readTables() throws SQLException {
+        return PostgresTables.read(queries(), context.schemas(), rulesByCache, List.of(), new SetUpProblems());
     }
 
     @Override
@@ -283,8 +284,8 @@ public final class PostgresLog implements ChangeLog {
                 .withSlotOption("proto_version", 1)
                 .withSlotOption("publication_names", PostgresTables.PUBLICATION)
                 .withSlotOption("messages", true)
-                .withStatusInterval(
-                        0, TimeUnit.SECONDS); // other intervals use socket timeouts, which can break the stream
+                // Other intervals use socket timeouts, which can break the stream.
+                .withStatusInterval(0, TimeUnit.SECONDS);
         try {
             builder.withAutomaticFlush(false);
         } catch (NoSuchMethodError e) {
@@ -359,16 +360,14 @@ public final class PostgresLog implements ChangeLog {
     @Override
     public GateReply writeHeartbeat(long token) throws SQLException {
         checkServer();
-        if (!PostgresTables.read(queries(), context.schemas(), rulesByCache, new SetUpProblems())
-                        .fingerprint()
-                        .equals(catalogFingerprint)
+        if (!readTables().fingerprint().equals(catalogFingerprint)
                 || (discovery != null && discovery.hasChanged(queries()::queryAll))) {
             throw new LogGapException(
                     ClearCause.DDL,
                     "the publication 'lockstep' or the definition of a followed table (or of a related view, policy"
                             + " or type) was altered");
         }
-        GateReply gate = LogContext.parseGateRow(queries().queryOne(context.gateQuery()));
+        GateReply gate = readGate();
         queries()
                 .queryAll(
                         "select pg_logical_emit_message(true, ?::text, ?::text)",
@@ -423,8 +422,8 @@ public final class PostgresLog implements ChangeLog {
             if (nowNanos - startNanos > timeoutNanos) {
                 throw transactionTimeoutError();
             }
-            if (nowNanos - checkedAtNanos
-                    > 10 * MAX_BACKOFF_NANOS) { // the commit may be waiting for this very follower
+            // The commit may be waiting for this very follower.
+            if (nowNanos - checkedAtNanos > 10 * MAX_BACKOFF_NANOS) {
                 checkedAtNanos = nowNanos;
                 checkServer();
             }

@@ -35,15 +35,17 @@ enum PostgresPublication {
             return VALID;
         }
         Row scope = catalog.queries().queryOne(SCOPE_QUERY);
-        if (scope.isTrue(0)) {
+        boolean publishesUpdates = scope.isTrue(0);
+        boolean hasFutureTables = scope.isTrue(1);
+        if (publishesUpdates) {
             return WRONG_OPTIONS;
         }
         List<String> members = catalog.queries().queryAll(MEMBERS_QUERY).stream()
                 .map(row -> row.text(0))
                 .toList();
-        boolean isSafe = !scope.isTrue(1)
+        boolean isSafe = !hasFutureTables
                 && catalog.tree(members).stream()
-                        .filter(table -> !table.publishedRows().isEmpty())
+                        .filter(Table::isPublished)
                         .allMatch(PostgresPublication::takesUpdatesWhenPublished);
         return isSafe ? WRONG_OPTIONS : TO_REPLACE;
     }
@@ -54,15 +56,12 @@ enum PostgresPublication {
                 ? table.hasPrimaryKey()
                 : table.hasFullIdentity() || !table.identityPositions().isEmpty();
         // A row filter and a column list must also fit the identity.
-        return hasIdentity
-                && !table.hasUnpublishedIdentity()
-                && !table.hasColumnList()
-                && !table.publishedRows().equals("filtered");
+        return hasIdentity && !table.hasUnpublishedIdentity() && !table.hasColumnList() && !table.hasRowFilter();
     }
 
     /** Whether the table must be added once the SQL of {@link #report} has run. */
     boolean lacks(Table table) {
-        return this == TO_REPLACE || table.publishedRows().isEmpty();
+        return this == TO_REPLACE || !table.isPublished();
     }
 
     void report(SetUpProblems problems) {
@@ -71,7 +70,7 @@ enum PostgresPublication {
         switch (this) {
             case VALID -> {}
             case MISSING ->
-                problems.add("The database has no publication named 'lockstep'", "create publication" + " lockstep");
+                problems.add("The database has no publication named 'lockstep'", "create publication lockstep");
             case WRONG_OPTIONS ->
                 problems.add(
                         wrongOptions,
@@ -81,8 +80,7 @@ enum PostgresPublication {
                 problems.add(
                         wrongOptions
                                 + ". The SQL below recreates the publication with only the followed tables, because"
-                                + " changing its"
-                                + " options could make updates fail on tables without a replica identity",
+                                + " changing its options could make updates fail on tables without a replica identity",
                         "drop publication lockstep",
                         "create publication lockstep");
         }

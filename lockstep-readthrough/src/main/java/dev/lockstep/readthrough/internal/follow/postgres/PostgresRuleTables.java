@@ -92,21 +92,25 @@ final class PostgresRuleTables {
         return wildcardByOid;
     }
 
-    private @Nullable String findTableOid(Rule rule, List<Row> tables) {
+    private List<String> searchPathOf(Rule rule, List<Row> tables) {
         SqlIdentifier schema = rule.schema();
-        Row schemaRow = schema == null ? null : Row.findByName(tables, 0, schema, true);
-        List<String> searchPath = schema == null ? schemas : schemaRow == null ? List.of() : List.of(schemaRow.text(0));
+        if (schema == null) {
+            return schemas;
+        }
+        Row schemaRow = Row.findByName(tables, 0, schema, true);
+        return schemaRow == null ? List.of() : List.of(schemaRow.text(0));
+    }
+
+    private @Nullable String findTableOid(Rule rule, List<Row> tables) {
+        List<String> searchPath = searchPathOf(rule, tables);
         // First try the name as PostgreSQL would resolve it in the application's SQL. Only then accept a name in
         // another case.
         for (SqlIdentifier name : List.of(rule.table().foldedForPostgresql(), rule.table())) {
             for (String schemaName : searchPath) {
-                Row table = Row.findByName(
-                        tables.stream()
-                                .filter(row -> row.text(0).equals(schemaName))
-                                .toList(),
-                        1,
-                        name,
-                        true);
+                List<Row> inSchema = tables.stream()
+                        .filter(row -> row.text(0).equals(schemaName))
+                        .toList();
+                Row table = Row.findByName(inSchema, 1, name, true);
                 if (table != null) {
                     return table.text(2);
                 }

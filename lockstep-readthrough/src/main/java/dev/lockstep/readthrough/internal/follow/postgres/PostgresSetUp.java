@@ -22,7 +22,15 @@ record PostgresSetUp(PostgresQueries queries, LogContext context, SetUpProblems 
     /** The client's IP address in a refusal, whatever the server's language is. */
     private static final Pattern CLIENT_ADDRESS = Pattern.compile("\\d+(?:\\.\\d+){3}|[0-9a-f]*(?::[0-9a-f]*){2,7}");
 
-    /** Columns: 0 quoted name, 1 exists, 2 may replicate, 3 may connect, 4 may read the gate, 5 quoted database. */
+    /** A row of {@link #ROLE_QUERY}. The names of the role and of the current database are quoted. */
+    private record Role(
+            String name,
+            boolean exists,
+            boolean mayReplicate,
+            boolean mayConnect,
+            boolean mayReadGate,
+            String database) {}
+
     private static final String ROLE_QUERY = """
         select quote_ident(name), r.oid is not null,
           rolreplication or rolsuper
@@ -56,7 +64,7 @@ record PostgresSetUp(PostgresQueries queries, LogContext context, SetUpProblems 
     }
 
     private void change(String setting, String onAmazon) throws SQLException {
-        Hosting hosting = hostingOf(queries);
+        Hosting hosting = hosting();
         if (hosting.isAmazon()) {
             problems.addSettings(hosting.settingsHeading, onAmazon);
         } else {
@@ -79,16 +87,16 @@ record PostgresSetUp(PostgresQueries queries, LogContext context, SetUpProblems 
 
     /** Reports why the connection's role got no connection for replication. */
     void addReplicationFailure(SQLException failure) throws SQLException {
-        Row role = role("");
+        Role role = role("");
         String state = failure.getSQLState();
         // Too many connections are transient, as when many pods start at once.
-        if (!TOO_MANY_CONNECTIONS.equals(state) && (role.isTrue(2) || !INSUFFICIENT_PRIVILEGE.equals(state))) {
+        if (!TOO_MANY_CONNECTIONS.equals(state) && (role.mayReplicate() || !INSUFFICIENT_PRIVILEGE.equals(state))) {
             problems.add(SetUpProblems.describe(failure)
                     + ". Use an address that accepts replication connections, without a pooler: "
                     + SettingNames.URL_HINT);
-        } else if (!role.isTrue(2)) {
+        } else if (!role.mayReplicate()) {
             problems.add(
-                    "The user " + role.text(0) + " is not allowed to read the change log ("
+                    "The user " + role.name() + " is not allowed to read the change log ("
                             + SetUpProblems.describe(failure.getCause() instanceof SQLException reply ? reply : failure)
                             + ")",
                     grantReplicationSql(role));
@@ -97,36 +105,37 @@ record PostgresSetUp(PostgresQueries queries, LogContext context, SetUpProblems 
 
     /** Reports a refused login, and what its role will lack once it can log in. The queries run as the application's role. */
     void addRefusedLogin(Login login, SQLException refusal) throws SQLException {
-        Row role = role(login.userName());
-        String name = role.text(0);
+        Role role = role(login.userName());
+        String name = role.name();
         if (String.valueOf(refusal.getMessage()).contains("pg_hba.conf")) {
             addHostRule(role, refusal);
         } else {
             problems.add(SetUpProblems.describe(refusal) + ". " + SettingNames.LOGIN_HINT);
         }
-        if (!role.isTrue(1)) {
+        if (!role.exists()) {
             problems.add("The role " + name
                     + " does not exist. Create it with LOGIN and a password before you run the SQL below");
-        } else if (!role.isTrue(3)) {
-            problems.addSql("grant connect on database " + role.text(5) + " to " + name);
+        } else if (!role.mayConnect()) {
+            problems.addSql("grant connect on database " + role.database() + " to " + name);
         }
-        if (!role.isTrue(2)) {
+        if (!role.mayReplicate()) {
             problems.add("The user " + name + " is not allowed to read the change log", grantReplicationSql(role));
         }
-        if (!role.isTrue(4)) {
+        if (!role.mayReadGate()) {
             grantGate(role);
         }
     }
 
     /** Logical replication is matched by the database's name in pg_hba.conf, so one line serves both of a follower's connections. */
-    private void addHostRule(Row role, SQLException refusal) throws SQLException {
-        if (hostingOf(queries).isAmazon()) {
+    private void addHostRule(Role role, SQLException refusal) throws SQLException {
+        if (hosting().isAmazon()) {
             problems.add(SetUpProblems.describe(refusal)
                     + ". Amazon RDS returns this error if rds.force_ssl is on and the connection has no TLS. To add"
                     + " sslmode=require, " + SettingNames.URL_HINT);
             return;
         }
-        Row own = queries.queryOne("select ssl from pg_stat_ssl where pid = pg_backend_pid()");
+        boolean usesTls = queries.queryOne("select ssl from pg_stat_ssl where pid = pg_backend_pid()")
+                .isTrue(0);
         String text = String.valueOf(refusal.getMessage());
         Matcher address = CLIENT_ADDRESS.matcher(text.substring(text.indexOf("pg_hba.conf")));
         String clients =
@@ -135,13 +144,12 @@ record PostgresSetUp(PostgresQueries queries, LogContext context, SetUpProblems 
         problems.addSettings(
                 "Add this to pg_hba.conf, above any matching reject line, and widen the address to cover all"
                         + " application hosts:",
-                String.join(
-                        " ", own.isTrue(0) ? "hostssl" : "host", role.text(5), role.text(0), clients, "scram-sha-256"));
+                String.join(" ", usesTls ? "hostssl" : "host", role.database(), role.name(), clients, "scram-sha-256"));
     }
 
     /** Amazon's master user is no superuser. */
     void addOwnerNote() throws SQLException {
-        if (problems.publishesTables() && hostingOf(queries).isAmazon()) {
+        if (problems.publishesTables() && hosting().isAmazon()) {
             problems.add(
                     "On Amazon RDS, run the SQL as the master user. That user must own the tables, or be a member of"
                             + " the role that owns them");
@@ -149,24 +157,25 @@ record PostgresSetUp(PostgresQueries queries, LogContext context, SetUpProblems 
     }
 
     /** @param name empty for that of the connection */
-    private Row role(String name) throws SQLException {
-        return queries.queryOne(ROLE_QUERY, context.gateSql().schema(), name);
+    private Role role(String name) throws SQLException {
+        Row row = queries.queryOne(ROLE_QUERY, context.gateSql().schema(), name);
+        return new Role(row.text(0), row.isTrue(1), row.isTrue(2), row.isTrue(3), row.isTrue(4), row.text(5));
     }
 
-    private String grantReplicationSql(Row role) throws SQLException {
-        return hostingOf(queries).isAmazon()
-                ? "grant rds_replication to " + role.text(0)
-                : "alter role " + role.text(0) + " replication";
+    private String grantReplicationSql(Role role) throws SQLException {
+        return hosting().isAmazon()
+                ? "grant rds_replication to " + role.name()
+                : "alter role " + role.name() + " replication";
     }
 
-    private void grantGate(Row role) {
+    private void grantGate(Role role) {
         String gate = context.gateSql().table();
         problems.addSql(
-                "grant usage on schema " + gate.substring(0, gate.lastIndexOf('.')) + " to " + role.text(0),
-                "grant select on " + gate + " to " + role.text(0));
+                "grant usage on schema " + gate.substring(0, gate.lastIndexOf('.')) + " to " + role.name(),
+                "grant select on " + gate + " to " + role.name());
     }
 
-    private static Hosting hostingOf(PostgresQueries queries) throws SQLException {
+    private Hosting hosting() throws SQLException {
         if (!queries.queryOne("select count(*) = 2 from pg_roles where rolname in ('rds_superuser', 'rds_replication')")
                 .isTrue(0)) {
             return Hosting.SELF_MANAGED;

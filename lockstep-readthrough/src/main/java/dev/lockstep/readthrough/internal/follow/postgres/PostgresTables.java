@@ -53,15 +53,9 @@ record PostgresTables(
     /**
      * Resolves all rules against the catalog.
      *
+     * @param otherRules are not resolved, but a replica identity that the SQL suggests also serves them
      * @param problems receives the configuration problems of all caches
      */
-    static PostgresTables read(
-            PostgresQueries queries, List<String> schemas, Map<String, List<Rule>> rulesByCache, SetUpProblems problems)
-            throws SQLException {
-        return read(queries, schemas, rulesByCache, List.of(), problems);
-    }
-
-    /** @param otherRules are not resolved, but a replica identity that the SQL suggests also serves them */
     static PostgresTables read(
             PostgresQueries queries,
             List<String> schemas,
@@ -133,13 +127,8 @@ record PostgresTables(
             Map<String, String> wildcardByRootOid = tables.roots(rule);
             List<Table> tree = tables.tree(rule);
             if (tree.isEmpty()) {
-                result.problemsOf(rule)
-                        .add(
-                                rule,
-                                "matches no table"
-                                        + (rule.schema() == null
-                                                ? " in the search path (" + String.join(", ", schemas) + ")"
-                                                : ""));
+                String where = rule.schema() == null ? " in the search path (" + String.join(", ", schemas) + ")" : "";
+                result.report(rule, "matches no table" + where);
                 return;
             }
             Map<String, List<Column>> keyColumnsByOid = findKeyColumns(rule, tree);
@@ -204,11 +193,10 @@ record PostgresTables(
                         rule,
                         "refers to " + table.name()
                                 + ", which is a view, a foreign table or an unlogged table, so its changes are not in"
-                                + " the WAL. List"
-                                + " the ordinary tables that the values come from");
+                                + " the WAL. List the ordinary tables that the values come from");
                 return;
             }
-            if (table.publishedRows().equals("filtered") && !publication.lacks(table)) {
+            if (table.hasRowFilter() && !publication.lacks(table)) {
                 problems.add(
                         rule,
                         "needs all rows of " + table.name() + ", but the publication 'lockstep' has a row filter"

@@ -21,8 +21,8 @@ final class Equalities {
     /** @param qualifier the table or alias before the column; null if there is none */
     record Equality(@Nullable Token qualifier, Token column, List<Object> values) {}
 
-    /** Two qualified columns that are equal, each as three tokens. */
-    record Link(List<Token> from, List<Token> to) {}
+    /** Two qualified columns that are equal. */
+    record Link(Token fromQualifier, Token fromColumn, Token toQualifier, Token toColumn) {}
 
     final List<Equality> constants = new ArrayList<>();
 
@@ -44,7 +44,7 @@ final class Equalities {
         if (SqlScanner.isQuery(condition) || condition.stream().anyMatch(token -> token.isAny(WEAKER_THAN_AND))) {
             return;
         }
-        long openBetweens = 0;
+        long openBetweens = 0; // the next AND belongs to a BETWEEN
         for (List<Token> part : split(condition, "and")) {
             if (openBetweens > 0) {
                 openBetweens--;
@@ -70,7 +70,7 @@ final class Equalities {
 
     private void addEquation(List<Token> left, List<Token> right) {
         if (isQualifiedColumn(left) && isQualifiedColumn(right) && links.size() < 2 * MAX_EQUALITIES) {
-            links.add(new Link(left, right));
+            links.add(new Link(left.getFirst(), left.getLast(), right.getFirst(), right.getLast()));
         } else if (isConvertedValue(right)) {
             addColumn(left, List.of(), conversions);
         } else {

@@ -177,14 +177,11 @@ final class FromClause {
             throw unknownSyntax();
         }
         boolean isTable = isQualified || !(commonTables.contains(name.name()) || (isMysql && name.is("dual")));
-        sources.add(new Source(
-                readAlias(name.name()),
-                isTable
-                        ? new TableRead(
-                                isQualified ? fold(first) : null, fold(name), new ArrayList<>(), new ArrayList<>())
-                        : null));
+        String schema = isQualified ? fold(first) : null;
+        TableRead read = isTable ? new TableRead(schema, fold(name), new ArrayList<>(), new ArrayList<>()) : null;
+        sources.add(new Source(readAlias(name.name()), read));
         while (isIndexHint()) {
-            position += 3;
+            position += 3; // such as USE, INDEX and the group of names
         }
     }
 
@@ -214,13 +211,9 @@ final class FromClause {
                     .forEach(table -> table.likelyFilters().add(filterOf(equality)));
         }
         for (Equalities.Link link : equalities.links) {
-            for (TableRead from : tablesNamed(link.from().get(0), visible, visible)) {
-                tablesNamed(link.to().get(0), visible, restricted)
-                        .forEach(to -> links.add(new Link(
-                                from,
-                                fold(link.from().get(2)),
-                                to,
-                                fold(link.to().get(2)))));
+            for (TableRead from : tablesNamed(link.fromQualifier(), visible, visible)) {
+                tablesNamed(link.toQualifier(), visible, restricted)
+                        .forEach(to -> links.add(new Link(from, fold(link.fromColumn()), to, fold(link.toColumn()))));
             }
         }
     }

@@ -17,7 +17,7 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /** A JDBC proxy that adds each executed statement, with its parameters, to the logs of some loads. */
-final class ObservedConnection implements InvocationHandler {
+record ObservedConnection(Connection connection, List<StatementLog> logs) implements InvocationHandler {
 
     /** These pass their argument unchanged. */
     private static final Set<String> EXACT_SETTERS = SqlVocabulary.words(
@@ -32,14 +32,6 @@ final class ObservedConnection implements InvocationHandler {
             return interfaces.toArray(Class<?>[]::new);
         }
     };
-
-    private final Connection connection;
-    private final List<StatementLog> logs;
-
-    private ObservedConnection(Connection connection, List<StatementLog> logs) {
-        this.connection = connection;
-        this.logs = logs;
-    }
 
     static Connection wrap(Connection connection, StatementLog log) {
         Connection target = connection;
@@ -74,8 +66,8 @@ final class ObservedConnection implements InvocationHandler {
         switch (method.getName()) {
             case "setCatalog", "setSchema" -> logs.forEach(StatementLog::forgetSearchPaths);
             case "unwrap" ->
-                logs.forEach(log -> log.markIncomplete("called unwrap() on its JDBC connection, which"
-                        + " hides its queries from Lockstep. Run" + " the queries without unwrapping the connection"));
+                logs.forEach(log -> log.markIncomplete("called unwrap() on its JDBC connection, which hides its queries"
+                        + " from Lockstep. Run the queries without unwrapping the connection"));
             default -> {}
         }
         Object result = forward(proxy, connection, method, arguments);

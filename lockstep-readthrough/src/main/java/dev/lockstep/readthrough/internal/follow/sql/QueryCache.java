@@ -1,7 +1,7 @@
 package dev.lockstep.readthrough.internal.follow.sql;
 
 import java.util.LinkedHashMap;
-import java.util.Map;
+import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
 
 /** Remembers the scans of the most recently used statements of one database. Thread-safe. */
@@ -11,7 +11,7 @@ public final class QueryCache {
     static final int MAX_CHARACTERS = 500_000;
 
     private final boolean isMysql;
-    private final Map<String, Query> queriesBySql = new LinkedHashMap<>(16, 0.75f, true);
+    private final SequencedMap<String, Query> queriesBySql = new LinkedHashMap<>(16, 0.75f, /* accessOrder= */ true);
     private int characters;
 
     public QueryCache(boolean isMysql) {
@@ -39,8 +39,8 @@ public final class QueryCache {
         if (sql.length() <= SqlScanner.MAX_LENGTH && queriesBySql.put(sql, query) == null) {
             characters += sql.length();
         }
-        for (var eldest = queriesBySql.keySet().iterator(); characters > MAX_CHARACTERS; eldest.remove()) {
-            characters -= eldest.next().length();
+        while (characters > MAX_CHARACTERS) {
+            characters -= queriesBySql.sequencedKeySet().removeFirst().length();
         }
     }
 

@@ -73,7 +73,7 @@ public final class StatementLog {
         }
         if (executions.size() >= MAX_STATEMENTS) {
             markIncomplete(
-                    "ran more than " + MAX_STATEMENTS + " different statements, too many for Lockstep to" + " track");
+                    "ran more than " + MAX_STATEMENTS + " different statements, too many for Lockstep to track");
             return;
         }
         executions.add(new Execution(

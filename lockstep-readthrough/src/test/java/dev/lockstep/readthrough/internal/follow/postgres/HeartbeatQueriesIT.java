@@ -80,7 +80,11 @@ class HeartbeatQueriesIT {
 
     private PostgresTables resolve(Connection connection, Map<String, List<Rule>> rulesByCache) throws SQLException {
         return PostgresTables.read(
-                new PostgresQueries(counting(connection)), List.of("public"), rulesByCache, new SetUpProblems());
+                new PostgresQueries(counting(connection)),
+                List.of("public"),
+                rulesByCache,
+                List.of(),
+                new SetUpProblems());
     }
 
     private Connection counting(Connection connection) {
