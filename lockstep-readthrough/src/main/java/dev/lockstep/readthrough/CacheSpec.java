@@ -8,7 +8,10 @@ import dev.lockstep.readthrough.internal.cache.protocol.NearLease;
 import dev.lockstep.readthrough.internal.follow.rule.Rule;
 import dev.lockstep.topology.internal.Durations;
 import java.time.Duration;
+import java.util.EnumMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,18 +32,19 @@ public final class CacheSpec<V> {
     private static final Duration MIN_STALE_IF_ERROR = Duration.ofSeconds(2);
     private static final Duration MAX_DURATION = Duration.ofDays(365);
 
-    /** The durations of a cache. {@code maxLoad} is set by {@code longestLoad()}, and {@code maxWait} by {@code waitForOthers()}. */
-    private record Times(
-            Duration expiry,
-            Duration absence,
-            Duration maxLoad,
-            Duration maxWait,
-            Duration refreshAhead,
-            Duration staleIfError) {}
+    /** The settings that are durations. */
+    private enum Time {
+        EXPIRY,
+        ABSENCE,
+        LONGEST_LOAD,
+        WAIT_FOR_OTHERS,
+        REFRESH_AHEAD,
+        STALE_IF_ERROR
+    }
 
     private final ValueCodec<V> codec;
     private final Agreement agreement;
-    private final Times times;
+    private final Map<Time, Duration> times;
     private final @Nullable NearSpec near;
     private final boolean bypass;
     /** Whether the loader may run on a database replica; null if the user has not chosen. */
@@ -51,7 +55,7 @@ public final class CacheSpec<V> {
     private CacheSpec(
             ValueCodec<V> codec,
             Agreement agreement,
-            Times times,
+            Map<Time, Duration> times,
             @Nullable NearSpec near,
             boolean bypass,
             @Nullable Boolean replicas,
@@ -67,13 +71,13 @@ public final class CacheSpec<V> {
 
     /** Values that are written by this codec. */
     public static <V> CacheSpec<V> of(ValueCodec<V> codec) {
-        Times times = new Times(
-                Duration.ofHours(1),
-                Duration.ofMinutes(5),
-                Duration.ofMinutes(1),
-                Duration.ofSeconds(2),
-                Duration.ZERO,
-                Duration.ZERO);
+        Map<Time, Duration> times = Map.of(
+                Time.EXPIRY, Duration.ofHours(1),
+                Time.ABSENCE, Duration.ofMinutes(5),
+                Time.LONGEST_LOAD, Duration.ofMinutes(1),
+                Time.WAIT_FOR_OTHERS, Duration.ofSeconds(2),
+                Time.REFRESH_AHEAD, Duration.ZERO,
+                Time.STALE_IF_ERROR, Duration.ZERO);
         // By default: no near cache, bypass allowed, replicas not set, and no change log.
         return new CacheSpec<>(codec, Agreement.NEVER_OLDER, times, null, true, null, null);
     }
@@ -96,24 +100,12 @@ public final class CacheSpec<V> {
      * loaded together do not expire together.
      */
     public CacheSpec<V> expiry(Duration time) {
-        return with(new Times(
-                requireInRange("expiry", time, MIN_DURATION),
-                times.absence,
-                times.maxLoad,
-                times.maxWait,
-                times.refreshAhead,
-                times.staleIfError));
+        return with(Time.EXPIRY, requireInRange("expiry", time, MIN_DURATION));
     }
 
     /** How long the cache remembers that a key has no value, from zero to a year; 5 minutes if not set. */
     public CacheSpec<V> absence(Duration time) {
-        return with(new Times(
-                times.expiry,
-                requireInRange("absence", time, Duration.ZERO),
-                times.maxLoad,
-                times.maxWait,
-                times.refreshAhead,
-                times.staleIfError));
+        return with(Time.ABSENCE, requireInRange("absence", time, Duration.ZERO));
     }
 
     /**
@@ -121,13 +113,7 @@ public final class CacheSpec<V> {
      * loads a key, no other process caches that key for 5 seconds, or for this time if it is shorter.
      */
     public CacheSpec<V> longestLoad(Duration time) {
-        return with(new Times(
-                times.expiry,
-                times.absence,
-                requireInRange("longestLoad", time, MIN_DURATION),
-                times.maxWait,
-                times.refreshAhead,
-                times.staleIfError));
+        return with(Time.LONGEST_LOAD, requireInRange("longestLoad", time, MIN_DURATION));
     }
 
     /**
@@ -135,13 +121,7 @@ public final class CacheSpec<V> {
      * 2 seconds if not set.
      */
     public CacheSpec<V> waitForOthers(Duration time) {
-        return with(new Times(
-                times.expiry,
-                times.absence,
-                times.maxLoad,
-                requireInRange("waitForOthers", time, Duration.ZERO),
-                times.refreshAhead,
-                times.staleIfError));
+        return with(Time.WAIT_FOR_OTHERS, requireInRange("waitForOthers", time, Duration.ZERO));
     }
 
     /**
@@ -151,13 +131,7 @@ public final class CacheSpec<V> {
      * @param before less than nine tenths of the {@link #expiry}. A value whose TTL is at most this time is not refreshed
      */
     public CacheSpec<V> refreshAhead(Duration before) {
-        return with(new Times(
-                times.expiry,
-                times.absence,
-                times.maxLoad,
-                times.maxWait,
-                requireInRange("refreshAhead", before, Duration.ZERO),
-                times.staleIfError));
+        return with(Time.REFRESH_AHEAD, requireInRange("refreshAhead", before, Duration.ZERO));
     }
 
     /**
@@ -171,13 +145,7 @@ public final class CacheSpec<V> {
     public CacheSpec<V> staleIfError(Duration time) {
         // Other reads trust the gate for a second, so less would do nothing. It is probably a missing unit.
         Duration min = time.isZero() ? Duration.ZERO : MIN_STALE_IF_ERROR;
-        return with(new Times(
-                times.expiry,
-                times.absence,
-                times.maxLoad,
-                times.maxWait,
-                times.refreshAhead,
-                requireInRange("staleIfError", time, min)));
+        return with(Time.STALE_IF_ERROR, requireInRange("staleIfError", time, min));
     }
 
     /**
@@ -243,18 +211,18 @@ public final class CacheSpec<V> {
                             + " but was " + bound.toMillis()
                             + " ms");
         }
-        return new CacheSpec<>(
-                codec,
-                agreement,
-                times,
-                near,
-                bypass,
-                replicas,
-                new FollowSpec(rules.strip().equalsIgnoreCase("auto") ? List.of() : Rule.parse(rules), bound));
+        List<Rule> parsed = rules.strip().equalsIgnoreCase("auto") ? List.of() : Rule.parse(rules);
+        return new CacheSpec<>(codec, agreement, times, near, bypass, replicas, new FollowSpec(parsed, bound));
     }
 
-    private CacheSpec<V> with(Times other) {
-        return new CacheSpec<>(codec, agreement, other, near, bypass, replicas, followSpec);
+    private CacheSpec<V> with(Time setting, Duration value) {
+        Map<Time, Duration> changed = new EnumMap<>(times);
+        changed.put(setting, value);
+        return new CacheSpec<>(codec, agreement, changed, near, bypass, replicas, followSpec);
+    }
+
+    private Duration get(Time setting) {
+        return Objects.requireNonNull(times.get(setting));
     }
 
     private static Duration requireInRange(String setting, Duration time, Duration min) {
@@ -274,9 +242,9 @@ public final class CacheSpec<V> {
                             + "', which cannot detect evictions lost in a Redis failover. Switch to 'never-older', or"
                             + " remove the follow setting");
         }
-        if (times.refreshAhead.compareTo(times.expiry.multipliedBy(9).dividedBy(10)) >= 0) {
-            throw new IllegalArgumentException("refreshAhead (" + Durations.format(times.refreshAhead)
-                    + ") must be less than 90% of the expiry (" + Durations.format(times.expiry)
+        if (get(Time.REFRESH_AHEAD).compareTo(get(Time.EXPIRY).multipliedBy(9).dividedBy(10)) >= 0) {
+            throw new IllegalArgumentException("refreshAhead (" + Durations.format(get(Time.REFRESH_AHEAD))
+                    + ") must be less than 90% of the expiry (" + Durations.format(get(Time.EXPIRY))
                     + "); otherwise values would be reloaded constantly");
         }
         if (near != null && agreement == Agreement.NEVER_OLDER && near.lease().compareTo(NearLease.MAX_DURATION) > 0) {
@@ -294,12 +262,12 @@ public final class CacheSpec<V> {
         return new CacheConfig<>(
                 codec,
                 agreement,
-                times.expiry.toMillis(),
-                times.absence.toMillis(),
-                times.maxLoad.toMillis(),
-                times.maxWait.toNanos(),
-                times.refreshAhead.toMillis(),
-                times.staleIfError.toNanos(),
+                get(Time.EXPIRY).toMillis(),
+                get(Time.ABSENCE).toMillis(),
+                get(Time.LONGEST_LOAD).toMillis(),
+                get(Time.WAIT_FOR_OTHERS).toNanos(),
+                get(Time.REFRESH_AHEAD).toMillis(),
+                get(Time.STALE_IF_ERROR).toNanos(),
                 bypass,
                 replicas,
                 followSpec,
@@ -308,14 +276,17 @@ public final class CacheSpec<V> {
 
     @Override
     public String toString() {
-        return "CacheSpec[" + agreement.id() + ", expiry " + Durations.format(times.expiry)
-                + ", absence " + Durations.format(times.absence) + ", longestLoad " + Durations.format(times.maxLoad)
-                + ", waitForOthers " + Durations.format(times.maxWait)
-                + (times.refreshAhead.toMillis() == 0 ? "" : ", refreshAhead " + Durations.format(times.refreshAhead))
+        Duration refreshAhead = get(Time.REFRESH_AHEAD);
+        Duration staleIfError = get(Time.STALE_IF_ERROR);
+        return "CacheSpec[" + agreement.id() + ", expiry " + Durations.format(get(Time.EXPIRY))
+                + ", absence " + Durations.format(get(Time.ABSENCE))
+                + ", longestLoad " + Durations.format(get(Time.LONGEST_LOAD))
+                + ", waitForOthers " + Durations.format(get(Time.WAIT_FOR_OTHERS))
+                + (refreshAhead.toMillis() == 0 ? "" : ", refreshAhead " + Durations.format(refreshAhead))
                 + (followSpec == null
                         ? ""
                         : ", follows " + followSpec.describeRules() + " within " + Durations.format(followSpec.bound()))
-                + (times.staleIfError.isZero() ? "" : ", staleIfError " + Durations.format(times.staleIfError))
+                + (staleIfError.isZero() ? "" : ", staleIfError " + Durations.format(staleIfError))
                 + (bypass ? "" : ", no bypass")
                 + (replicas == null ? "" : replicas ? ", replicas" : ", no replicas")
                 + (near == null

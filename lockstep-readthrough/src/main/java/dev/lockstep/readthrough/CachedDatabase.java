@@ -10,6 +10,7 @@ import dev.lockstep.readthrough.internal.cache.primary.ConnectionChecks;
 import dev.lockstep.readthrough.internal.cache.primary.PrimarySearch;
 import dev.lockstep.readthrough.internal.cache.primary.PrimaryVerifier;
 import dev.lockstep.readthrough.internal.cache.write.WriterTransactions;
+import dev.lockstep.readthrough.internal.follow.follower.ChangeLogSettings;
 import dev.lockstep.readthrough.internal.follow.follower.GateFailures;
 import dev.lockstep.topology.Promise;
 import java.math.BigInteger;
@@ -220,15 +221,12 @@ public final class CachedDatabase implements AutoCloseable {
             return getOrCreateTransactions();
         } catch (DatabaseException e) {
             CacheConfig.FollowSpec follow = config.followSpec();
-            throw follow == null
-                    ? e
-                    : new GateFailures(dedicatedSource, cacheFactory.changeLogSettings(), timeAndRandom)
-                            .complete(
-                                    e,
-                                    cache,
-                                    follow.isAuto()
-                                            ? cacheFactory.changeLogSettings().useTables()
-                                            : follow.rules());
+            if (follow == null) {
+                throw e;
+            }
+            ChangeLogSettings settings = cacheFactory.changeLogSettings();
+            throw new GateFailures(dedicatedSource, settings, timeAndRandom)
+                    .complete(e, cache, follow.isAuto() ? settings.useTables() : follow.rules());
         }
     }
 
@@ -265,7 +263,7 @@ public final class CachedDatabase implements AutoCloseable {
      * @param predatesLookup whether the connection's transaction began before the lookup
      */
     public boolean mayKeepWhatWasReadBy(Connection connection, boolean predatesLookup) {
-        return checkConnections(true).mayKeep(connection, predatesLookup);
+        return checkConnections(/* mayWantReplica= */ true).mayKeep(connection, predatesLookup);
     }
 
     /**

@@ -89,7 +89,7 @@ public final class Changes {
      * @throws SQLException if the database refuses; then roll back
      */
     public void beforeCommit(Connection transaction) throws SQLException {
-        invalidate(Objects.requireNonNull(transaction, "transaction"), false);
+        invalidate(Objects.requireNonNull(transaction, "transaction"), /* deferWait= */ false);
     }
 
     /**
@@ -103,7 +103,7 @@ public final class Changes {
     }
 
     private Duration invalidateWithoutWaiting(@Nullable Connection transaction) throws SQLException {
-        long waitNanos = invalidate(transaction, true);
+        long waitNanos = invalidate(transaction, /* deferWait= */ true);
         // Drop the keys from this process's near caches at once.
         keysByCache.forEach((cache, keysByLock) -> keysByLock.values().forEach(cache::evictNear));
         return Duration.ofNanos(waitNanos);
@@ -123,10 +123,8 @@ public final class Changes {
         for (Map.Entry<ReadThrough<?, ?>, Map<Integer, Set<RedisKey>>> entry : keysByCache.entrySet()) {
             ReadThrough<?, ?> cache = entry.getKey();
             Invalidator invalidator = cache.invalidator();
-            // An invalidator locks keys in the database, so that readers do not cache them, and deletes them in Redis.
-            // Only never-older caches have one.
             if (invalidator == null) {
-                continue;
+                continue; // a soon-equal cache
             }
             if (!invalidators.isEmpty() && !invalidator.hasSameDatabase(invalidators.get(0))) {
                 throw new IllegalArgumentException(

@@ -3,6 +3,8 @@ package dev.lockstep.readthrough;
 import dev.lockstep.readthrough.internal.cache.format.Payload;
 import dev.lockstep.readthrough.internal.cache.read.LookupResult;
 import dev.lockstep.readthrough.internal.cache.read.LookupResult.Claim;
+import dev.lockstep.readthrough.internal.cache.read.LookupResult.Hit;
+import dev.lockstep.readthrough.internal.cache.read.LookupResult.Miss;
 import dev.lockstep.readthrough.internal.follow.sql.StatementLog;
 import java.sql.Connection;
 import java.time.Duration;
@@ -30,26 +32,24 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Lookup<V> implements AutoCloseable {
 
-    private final boolean found;
-    private final @Nullable V value;
-    private final @Nullable ValueCodec<V> codec;
+    private final LookupResult<V> result;
+
+    /** The claim of a miss, until it is filled or closed. */
     private @Nullable Claim claim;
 
     Lookup(LookupResult<V> result) {
-        found = result.isFound();
-        value = result.value();
-        claim = result.claim();
-        codec = result.codec();
+        this.result = result;
+        claim = result instanceof Miss<V> miss ? miss.claim() : null;
     }
 
     /** Whether the cache knows the value, or that there is none. */
     public boolean isFound() {
-        return found;
+        return result instanceof Hit<V>;
     }
 
     /** The value that was found; null if the key has none. */
     public @Nullable V value() {
-        return value;
+        return result instanceof Hit<V> hit ? hit.value() : null;
     }
 
     /** Whether the cache would accept a value that is loaded now. If not, the caller still loads it, but it is not kept. */
@@ -111,9 +111,8 @@ public final class Lookup<V> implements AutoCloseable {
 
     private void fill(@Nullable V loaded, long maxTtlMillis) {
         Claim currentClaim = claim;
-        ValueCodec<V> valueCodec = codec;
-        if (currentClaim != null && valueCodec != null) {
-            String payload = Payload.encode(loaded, valueCodec);
+        if (currentClaim != null && result instanceof Miss<V> miss) {
+            String payload = Payload.encode(loaded, miss.codec());
             claim = null;
             currentClaim.fill(payload, maxTtlMillis);
         }

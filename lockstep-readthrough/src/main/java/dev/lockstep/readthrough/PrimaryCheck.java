@@ -102,12 +102,10 @@ public final class PrimaryCheck {
             PrimaryVerifier verifier = checks.verifierFor(connection);
             Connection physical = Sql.physicalConnection(connection);
             LastCheck lastCheck = checks.lastChecks.get(physical);
-            // Keep the connection if a proxy routes each statement anyway, or if an acceptable earlier check is still
-            // valid.
-            if (verifier.isReadWriteSplit()
-                    || (lastCheck != null
-                            && lastCheck.isCurrent(verifier)
-                            && isAcceptable(lastCheck.origin(), verifier))) {
+            boolean isKnownAcceptable =
+                    lastCheck != null && lastCheck.isCurrent(verifier) && isAcceptable(lastCheck.origin(), verifier);
+            // Another connection would not help if a proxy routes each statement anyway.
+            if (isKnownAcceptable || verifier.isReadWriteSplit()) {
                 return false;
             }
             long changeCount = verifier.tracker.changeCount();
@@ -255,8 +253,8 @@ public final class PrimaryCheck {
                 recordOrigin(origin);
                 // A newly found primary may still have been a replica when the load ran.
                 inconclusive |= ranUnverified && origin.kind() == ReadOrigin.Kind.SUCCESSOR;
-                inconclusive |= !predatesLookup
-                        && verifier.isReadWriteSplit(); // load and check may have been routed differently
+                // Behind a proxy, load and check may have been routed differently.
+                inconclusive |= !predatesLookup && verifier.isReadWriteSplit();
                 // Do not cache, and force a new check before this connection's next load.
                 if (origin.kind() != ReadOrigin.Kind.PRIMARY || verifier.isReadWriteSplit()) {
                     checks.lastChecks.computeIfPresent(
@@ -299,9 +297,8 @@ public final class PrimaryCheck {
         ReadOrigin origin = nonPrimaryOrigin;
         PrimaryVerifier verifier = checks.currentVerifier();
         boolean mayHaveBeenRerouted = ranUnpinned && isBehindProxy();
-        if (inconclusive
-                || mayHaveBeenRerouted
-                || (ranUnverified && initialChangeCount != checks.primaryChangeCount())) {
+        boolean mayHaveBeenPromoted = ranUnverified && initialChangeCount != checks.primaryChangeCount();
+        if (inconclusive || mayHaveBeenRerouted || mayHaveBeenPromoted) {
             return Outcome.UNSURE;
         }
         if (origin == null || verifier == null) {

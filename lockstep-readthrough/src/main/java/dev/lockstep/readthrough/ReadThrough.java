@@ -1,15 +1,11 @@
 package dev.lockstep.readthrough;
 
 import dev.lockstep.client.OutcomeUnknownException;
-import dev.lockstep.client.View;
 import dev.lockstep.readthrough.internal.assembly.CacheComponents;
-import dev.lockstep.readthrough.internal.cache.config.Warnings;
 import dev.lockstep.readthrough.internal.cache.protocol.GenerationPolicy;
-import dev.lockstep.readthrough.internal.cache.read.LoadExecutor;
-import dev.lockstep.readthrough.internal.cache.read.LookupResult;
+import dev.lockstep.readthrough.internal.cache.read.LookupResult.Hit;
 import dev.lockstep.readthrough.internal.cache.read.NearValues;
 import dev.lockstep.readthrough.internal.cache.read.ReadExecutor;
-import dev.lockstep.readthrough.internal.cache.read.Refreshes;
 import dev.lockstep.readthrough.internal.cache.read.WaitMode;
 import dev.lockstep.readthrough.internal.cache.store.Keyspace;
 import dev.lockstep.readthrough.internal.cache.store.RecentGenerations;
@@ -30,7 +26,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
-import java.util.function.IntPredicate;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -61,22 +56,18 @@ public final class ReadThrough<K, V> {
     /** How long a deletion is retried. Each attempt waits out a failover. */
     private static final long DELETE_RETRY_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-    /** The cache that this object is a view of, or this object. */
-    private final ReadThrough<K, V> root;
-
     /** How the keys of a view relate to the rules of a followed cache. */
     private record KeyOrigin<K>(List<FollowRule> rules, String prefix, Function<? super K, ?> columnValues) {}
 
-    /** The lifetime of other namespaces' generation tokens. Null if the cache has a loader, and so only one namespace. */
-    private final @Nullable GenerationPolicy namespacePolicy;
+    /** The cache that this object is a view of, or this object. */
+    private final ReadThrough<K, V> root;
 
-    private final @Nullable FollowedCache followed;
+    // A cache shares these with its views.
+    private final CacheComponents<K, V> components;
+    private final LongAdder changeCount;
 
-    /** Null unless the cache follows the log. */
-    private final @Nullable Planner planner;
-
-    /** The call whose result this view has. */
-    private final Call call;
+    /** Builds the Redis keys of this object's namespace. */
+    private final Keyspace keyspace;
 
     /** Null if any rule may apply. */
     private final @Nullable KeyOrigin<K> keyOrigin;
@@ -84,47 +75,17 @@ public final class ReadThrough<K, V> {
     /** Whether this view's namespace is known to be no tenant's. */
     private final boolean readsDefaultSchema;
 
-    /** Builds the Redis keys of this object's namespace. */
-    private final Keyspace keyspace;
-
-    private final ReadExecutor<K, V> reads;
-    private final LoadExecutor<K, V> loads;
-    private final LongSupplier nanoClock;
-    private final Warnings warnings;
-    private final Refreshes<K, V> refreshes;
-    /** The near cache, which holds values in this JVM; null if none is configured. */
-    private final @Nullable NearValues<K, V> near;
-
-    private final View<String, String> redis;
-    /** Whether the topology shows a reachable primary for a slot. */
-    private final IntPredicate hasPrimary;
-    /**
-     * Locks and deletes keys before a commit, so that a never-older cache returns no value older than the last commit. Null for a
-     * soon-equal (eventually consistent) cache, whose keys are deleted after the commit.
-     */
-    private final @Nullable Invalidator invalidator;
-
-    private final LongAdder changeCount;
+    /** The call whose result this view has. */
+    private final Call call;
 
     ReadThrough(CacheComponents<K, V> components) {
         root = this;
+        this.components = components;
         changeCount = new LongAdder();
-        namespacePolicy = components.namespacePolicy();
-        followed = components.followed();
-        planner = components.planner();
-        call = Call.UNKNOWN;
+        keyspace = components.keyspace();
         keyOrigin = null;
         readsDefaultSchema = false;
-        keyspace = components.keyspace();
-        loads = components.loads();
-        nanoClock = components.nanoClock();
-        warnings = components.warnings();
-        reads = components.reads();
-        refreshes = components.refreshes();
-        near = components.near();
-        redis = components.redis();
-        hasPrimary = components.hasPrimary();
-        invalidator = components.invalidator();
+        call = Call.UNKNOWN;
     }
 
     private ReadThrough(
@@ -134,23 +95,12 @@ public final class ReadThrough<K, V> {
             boolean readsDefaultSchema,
             Call call) {
         this.root = root;
-        this.call = call;
-        planner = root.planner;
-        this.readsDefaultSchema = readsDefaultSchema;
-        this.keyOrigin = keyOrigin;
-        followed = root.followed;
-        this.keyspace = keyspace;
+        components = root.components;
         changeCount = root.changeCount;
-        namespacePolicy = root.namespacePolicy;
-        loads = root.loads;
-        nanoClock = root.nanoClock;
-        warnings = root.warnings;
-        reads = root.reads;
-        refreshes = root.refreshes;
-        near = root.near;
-        redis = root.redis;
-        hasPrimary = root.hasPrimary;
-        invalidator = root.invalidator;
+        this.keyspace = keyspace;
+        this.keyOrigin = keyOrigin;
+        this.readsDefaultSchema = readsDefaultSchema;
+        this.call = call;
     }
 
     /**
@@ -160,6 +110,7 @@ public final class ReadThrough<K, V> {
      * @throws IllegalStateException if the cache has a loader
      */
     public ReadThrough<K, V> in(Namespace namespace) {
+        GenerationPolicy namespacePolicy = components.namespacePolicy();
         if (namespacePolicy == null) {
             throw new IllegalStateException("The cache '" + keyspace
                     + "' does not support namespaces because it has a loader. Create the cache without a loader, and"
@@ -221,21 +172,24 @@ public final class ReadThrough<K, V> {
      * whose statements suggest other rules.
      */
     public Map<String, String> plans() {
+        Planner planner = components.planner();
         return planner == null ? Map.of() : planner.describe();
     }
 
     private Keyspace keyspaceOf(K key) {
+        Planner planner = components.planner();
         if (planner == null) {
             return keyspace;
         }
-        return keyOrigin == null
-                ? planner.keyspaceFor(
-                        new Entry(keyspace, key, keyspace.namespace(), key, readsDefaultSchema), call, null)
-                : planner.keyspaceFor(
-                        new Entry(
-                                keyspace, key, keyOrigin.prefix, keyOrigin.columnValues.apply(key), readsDefaultSchema),
-                        call,
-                        keyOrigin.rules);
+        String prefix = keyOrigin == null ? keyspace.namespace() : keyOrigin.prefix;
+        Object columnValues = keyOrigin == null ? key : keyOrigin.columnValues.apply(key);
+        Entry entry = new Entry(keyspace, key, prefix, columnValues, readsDefaultSchema);
+        return planner.keyspaceFor(entry, call, keyOrigin == null ? null : keyOrigin.rules);
+    }
+
+    private @Nullable Hit<V> findNear(Keyspace entryKeyspace, K key) {
+        NearValues<K, V> near = components.near();
+        return near == null ? null : near.find(entryKeyspace, key);
     }
 
     /**
@@ -247,8 +201,8 @@ public final class ReadThrough<K, V> {
      */
     public @Nullable V get(K key) {
         Keyspace entryKeyspace = keyspaceOf(key);
-        LookupResult<V> nearHit = near == null ? null : near.find(entryKeyspace, key);
-        return nearHit == null ? reads.get(entryKeyspace, key) : nearHit.value();
+        Hit<V> nearHit = findNear(entryKeyspace, key);
+        return nearHit == null ? components.reads().get(entryKeyspace, key) : nearHit.value();
     }
 
     /**
@@ -288,19 +242,21 @@ public final class ReadThrough<K, V> {
 
     private Lookup<V> lookUp(K key, WaitMode wait) {
         Keyspace entryKeyspace = keyspaceOf(key);
-        LookupResult<V> nearHit = near == null ? null : near.find(entryKeyspace, key);
-        return new Lookup<>(nearHit == null ? reads.lookUp(entryKeyspace, key, wait) : nearHit);
+        Hit<V> nearHit = findNear(entryKeyspace, key);
+        return new Lookup<>(nearHit == null ? components.reads().lookUp(entryKeyspace, key, wait) : nearHit);
     }
 
     /** As {@link #lookUp}, for a caller that will not fill a missing value. Does not wait for other loads. */
     public Lookup<V> peek(K key) {
         Keyspace entryKeyspace = keyspaceOf(key);
-        LookupResult<V> nearHit = near == null ? null : near.find(entryKeyspace, key);
-        return new Lookup<>(nearHit == null ? reads.peek(entryKeyspace, key) : nearHit);
+        Hit<V> nearHit = findNear(entryKeyspace, key);
+        return new Lookup<>(nearHit == null ? components.reads().peek(entryKeyspace, key) : nearHit);
     }
 
     /** Returns the values in the order of the keys, omitting keys that have no value. Cache misses are loaded together. */
     public Map<K, V> getAll(Collection<? extends K> keys) {
+        ReadExecutor<K, V> reads = components.reads();
+        NearValues<K, V> near = components.near();
         return near == null
                 ? reads.getAll(this::keyspaceOf, keys)
                 : near.getAll(this::keyspaceOf, keys, missing -> reads.getAll(this::keyspaceOf, missing));
@@ -333,7 +289,7 @@ public final class ReadThrough<K, V> {
 
     private void invalidateBeforeCommit(Connection transaction, List<RedisKey> redisKeys, String alternativeMethod)
             throws SQLException {
-        if (invalidator == null) {
+        if (invalidator() == null) {
             throw new IllegalStateException("The cache '" + keyspace + "' has the consistency level "
                     + Agreement.SOON_EQUAL.id()
                     + ", so it cannot be invalidated before a commit. Call " + alternativeMethod
@@ -363,8 +319,8 @@ public final class ReadThrough<K, V> {
     }
 
     private void warnIfNeverOlder() {
-        if (invalidator != null) {
-            warnings.warnOnce(
+        if (invalidator() != null) {
+            warnOnce(
                     "The cache '{}' may serve stale values, because changed() evicts only after the commit. For"
                             + " strong consistency (never-older), call changing(connection, keys) before the commit instead."
                             + " Use changed() only for writes made by other applications",
@@ -377,6 +333,7 @@ public final class ReadThrough<K, V> {
             try {
                 deleteWithRetries(namesOf(redisKeys));
             } catch (RuntimeException e) {
+                Invalidator invalidator = invalidator();
                 if (invalidator != null) {
                     invalidator.revokeStaleReads();
                 }
@@ -388,21 +345,26 @@ public final class ReadThrough<K, V> {
 
     /** Returns whether all keys are deleted. Skips those whose shard has no primary. */
     boolean tryDelete(Collection<RedisKey> redisKeys, Duration timeout) {
-        List<RedisKey> reachable =
-                redisKeys.stream().filter(key -> hasPrimary.test(key.slot())).toList();
+        List<RedisKey> reachable = redisKeys.stream()
+                .filter(key -> components.hasPrimary().test(key.slot()))
+                .toList();
         try {
             if (!reachable.isEmpty()) {
-                redis.within(timeout).sync().del(namesOf(reachable));
+                components.redis().within(timeout).sync().del(namesOf(reachable));
                 onDeleted(reachable);
             }
             return reachable.size() == redisKeys.size();
         } catch (RuntimeException e) {
-            warnings.warnOnce(
+            warnOnce(
                     "Cannot evict from the cache '{}'; stale values may remain until they expire. Cause: {}",
                     keyspace,
                     e.toString());
             return false;
         }
+    }
+
+    private void warnOnce(String format, Object... arguments) {
+        components.warnings().warnOnce(format, arguments);
     }
 
     private static String[] namesOf(Collection<RedisKey> redisKeys) {
@@ -417,6 +379,7 @@ public final class ReadThrough<K, V> {
     }
 
     void evictNear(Collection<RedisKey> redisKeys) {
+        NearValues<K, V> near = components.near();
         if (near != null) {
             near.evict(redisKeys);
         }
@@ -424,6 +387,7 @@ public final class ReadThrough<K, V> {
 
     /** Waits for the whole time, even if the thread is interrupted or woken. */
     void sleepUninterruptibly(long nanos) {
+        LongSupplier nanoClock = components.nanoClock();
         long deadlineNanos = nanoClock.getAsLong() + nanos;
         for (long remainingNanos = nanos; remainingNanos > 0; remainingNanos = deadlineNanos - nanoClock.getAsLong()) {
             LockSupport.parkNanos(remainingNanos);
@@ -432,13 +396,13 @@ public final class ReadThrough<K, V> {
 
     /** Retries if the outcome is unknown, as when the primary dies, since DEL is idempotent. */
     private void deleteWithRetries(String[] keys) {
-        long deadlineNanos = nanoClock.getAsLong() + DELETE_RETRY_NANOS;
+        long deadlineNanos = components.nanoClock().getAsLong() + DELETE_RETRY_NANOS;
         while (true) {
             try {
-                redis.sync().del(keys);
+                components.redis().sync().del(keys);
                 return;
             } catch (OutcomeUnknownException e) {
-                if (nanoClock.getAsLong() - deadlineNanos > 0) {
+                if (components.nanoClock().getAsLong() - deadlineNanos > 0) {
                     throw e;
                 }
             }
@@ -447,12 +411,14 @@ public final class ReadThrough<K, V> {
 
     /** The counters of this cache's reads and writes. */
     public ReadThroughStats stats() {
+        ReadExecutor<K, V> reads = components.reads();
+        NearValues<K, V> near = components.near();
         long nearHits = near == null ? 0 : near.hits.sum();
         return new ReadThroughStats(
                 nearHits + reads.hits.sum(),
                 nearHits,
-                loads.loadCount.sum(),
-                refreshes.refreshCount.sum(),
+                components.loads().loadCount.sum(),
+                components.refreshes().refreshCount.sum(),
                 reads.unfilled.sum(),
                 reads.waits.sum(),
                 changeCount.sum());
@@ -460,28 +426,28 @@ public final class ReadThrough<K, V> {
 
     /** Adds a load to {@link #stats} that could not fill the cache: it followed a miss of {@link #peek}, or bypassed the cache. */
     public void recordUncachedLoad() {
-        loads.loadCount.increment();
-        reads.unfilled.increment();
+        components.loads().loadCount.increment();
+        components.reads().unfilled.increment();
     }
 
     /** Empty unless the cache {@linkplain CacheSpec#follow follows} the database's log. It asks no server. */
     public Optional<FollowStatus> followStatus() {
-        return Optional.ofNullable(followed).map(FollowedCache::status);
+        return Optional.ofNullable(components.followed()).map(FollowedCache::status);
     }
 
     /** How many of the hits were returned during an outage of the database, by {@link CacheSpec#staleIfError}. */
     public long staleHits() {
-        return reads.staleHits.sum();
+        return components.reads().staleHits.sum();
     }
 
     /** How many loads a replica or a former primary has answered. Their callers may have got old values. */
     public long replicaAnswers() {
-        return loads.replicaPolicy.replicaLoadCount.sum();
+        return components.loads().replicaPolicy.replicaLoadCount.sum();
     }
 
     /** Records that a caller's own load was answered by a replica or a former primary. Logs a warning the first time. */
     public void answeredByReplica() {
-        loads.replicaPolicy.onUncachedReplicaLoad();
+        components.loads().replicaPolicy.onUncachedReplicaLoad();
     }
 
     ReadThrough<K, V> root() {
@@ -495,7 +461,7 @@ public final class ReadThrough<K, V> {
     /** Null if the cache is soon-equal. */
     @Nullable
     Invalidator invalidator() {
-        return invalidator;
+        return components.invalidator();
     }
 
     void countChange() {
@@ -508,7 +474,7 @@ public final class ReadThrough<K, V> {
 
     @Override
     public String toString() {
-        Agreement agreement = invalidator == null ? Agreement.SOON_EQUAL : Agreement.NEVER_OLDER;
+        Agreement agreement = invalidator() == null ? Agreement.SOON_EQUAL : Agreement.NEVER_OLDER;
         return "ReadThrough[" + keyspace + ", " + agreement.id() + "]";
     }
 }

@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.readthrough.internal.cache.protocol.GenerationPolicy;
 import dev.lockstep.readthrough.internal.cache.store.Keyspace;
 import dev.lockstep.readthrough.internal.cache.store.RedisKey;
 import java.time.Duration;
@@ -57,7 +58,7 @@ class NeverOlderIT {
 
     /** Moves to the next shard what one shard has of the rows and of the names of their cache. */
     static void move(LocalDeployment redis, int round) throws InterruptedException {
-        Keyspace cells = new Keyspace("item");
+        Keyspace cells = new Keyspace("item", "item", GenerationPolicy.LONG_LIVED);
         LocalServer from = redis.primaries().get(round % 3);
         LocalServer to = redis.primaries().get((round + 1) % 3);
         List<Integer> slots = Stream.concat(

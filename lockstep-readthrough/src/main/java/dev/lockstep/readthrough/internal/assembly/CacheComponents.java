@@ -24,6 +24,7 @@ import org.jspecify.annotations.Nullable;
  * @param planner likewise
  * @param near the in-process cache; null if there is none
  * @param invalidator invalidates keys before a commit; null if keys are deleted after the commit
+ * @param hasPrimary whether the topology shows a reachable primary for a slot
  */
 public record CacheComponents<K, V>(
         Keyspace keyspace,

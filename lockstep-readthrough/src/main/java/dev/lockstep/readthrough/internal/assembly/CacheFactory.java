@@ -45,6 +45,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadPoolExecutor;
+import java.util.function.LongSupplier;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 
@@ -58,6 +59,7 @@ public final class CacheFactory {
     private final DataSource database;
     private final ConnectionChecks connectionChecks;
     private final TimeAndRandom timeAndRandom;
+    private final LongSupplier nanoClock;
     private final ThreadPoolExecutor refreshExecutor = Refreshes.newExecutor();
     private final List<NearValues<?, ?>> nearCaches = new ArrayList<>();
     private final ChangeLogSettings changeLogSettings;
@@ -75,6 +77,7 @@ public final class CacheFactory {
         this.database = database;
         this.connectionChecks = connectionChecks;
         this.timeAndRandom = timeAndRandom;
+        nanoClock = timeAndRandom.nanoClock();
         changeLogSettings = new ChangeLogSettings(database);
     }
 
@@ -103,10 +106,9 @@ public final class CacheFactory {
         View<String, String> view = redis.primary()
                 .codec(RedisEntries.CODEC)
                 .repairing(neverOlder ? RepairPolicy.IGNORE : RepairPolicy.INVALIDATE);
-        // The Redis commands of readers. The last argument turns off the check of replication IDs, which only the gate
-        // needs.
-        RedisEntries entries =
-                new RedisEntries("the cache '" + name + "'", view.within(RedisEntries.READ_TIMEOUT), !neverOlder);
+        String description = "the cache '" + name + "'";
+        RedisEntries entries = new RedisEntries(
+                description, view.within(RedisEntries.READ_TIMEOUT), /* ignoreReplicationId= */ !neverOlder);
         CacheConfig.FollowSpec followSpec = spec.followSpec();
         // Values are valid only while a generation token exists in Redis. If the cache follows the change log, the
         // token expires within the staleness bound, unless a follower extends it.
@@ -120,16 +122,11 @@ public final class CacheFactory {
                 followSpec == null || databaseGate == null ? null : follow(keyspace, spec, followSpec, databaseGate);
         Planner planner = followed == null || databaseGate == null
                 ? null
-                : Planner.of(name, followed, spec, queriesOf(databaseGate), timeAndRandom.nanoClock());
-        ReplicaLoadHandler replicaPolicy =
-                new ReplicaLoadHandler(name, spec, () -> clear(view, keyspace), timeAndRandom.nanoClock());
-        LoadExecutor<K, V> loads = new LoadExecutor<>(
-                database,
-                loader == null ? failingLoader(name) : loader,
-                spec,
-                connectionChecks,
-                replicaPolicy,
-                timeAndRandom.nanoClock());
+                : Planner.of(name, followed, spec, queriesOf(databaseGate), nanoClock);
+        ReplicaLoadHandler replicaPolicy = new ReplicaLoadHandler(name, spec, () -> clear(view, keyspace), nanoClock);
+        Loader<K, V> effectiveLoader = loader == null ? failingLoader(name) : loader;
+        LoadExecutor<K, V> loads =
+                new LoadExecutor<>(database, effectiveLoader, spec, connectionChecks, replicaPolicy, nanoClock);
         // Learn early whether the DataSource leads to a primary. If it never does, the cache accepts values from
         // replicas.
         if (loader != null && replicaPolicy.autoDetectsReplicas()) {
@@ -139,7 +136,7 @@ public final class CacheFactory {
         Warnings warnings = new Warnings();
         Refreshes<K, V> refreshes = new Refreshes<>(spec, gate, entries, loads, timeAndRandom, refreshExecutor);
         NearValues<K, V> near = createNearCache(keyspace, spec, gate, refreshes, databaseGate);
-        UnresponsiveShards shards = new UnresponsiveShards(this::shardOfSlot, entries::get, timeAndRandom.nanoClock());
+        UnresponsiveShards shards = new UnresponsiveShards(this::shardOfSlot, entries::get, nanoClock);
         ReadExecutor<K, V> reads = new ReadExecutor<>(
                 keyspace,
                 spec,
@@ -163,15 +160,9 @@ public final class CacheFactory {
         Invalidator invalidator = null;
         if (writerTransactions != null) {
             RedisEntries writerEntries =
-                    new RedisEntries("the cache '" + name + "'", view.within(WRITE_TIMEOUT), false);
+                    new RedisEntries(description, view.within(WRITE_TIMEOUT), /* ignoreReplicationId= */ false);
             invalidator = new Invalidator(
-                    writerTransactions,
-                    keyspace,
-                    gate,
-                    writerEntries,
-                    timeAndRandom.nanoClock(),
-                    warnings,
-                    WRITE_TIMEOUT.toNanos());
+                    writerTransactions, keyspace, gate, writerEntries, nanoClock, warnings, WRITE_TIMEOUT.toNanos());
         }
         return new CacheComponents<>(
                 keyspace,
@@ -185,7 +176,7 @@ public final class CacheFactory {
                 invalidator,
                 view,
                 this::hasPrimary,
-                timeAndRandom.nanoClock(),
+                nanoClock,
                 warnings);
     }
 
@@ -198,8 +189,8 @@ public final class CacheFactory {
                         supervisor == null ? keyspace.namespace() : supervisor.schemas(),
                         changeLogSettings.useTables(),
                         spec,
-                        timeAndRandom.nanoClock())
-                : new FollowedCache(keyspace, spec, timeAndRandom.nanoClock());
+                        nanoClock)
+                : new FollowedCache(keyspace, spec, nanoClock);
         if (supervisor != null) {
             return supervisor.add(cache);
         }
@@ -236,9 +227,7 @@ public final class CacheFactory {
                 fallback = Login.fromMetaData(connection, gate.dialect().isMysql());
             }
             outages = new OutageDetector(
-                    gate.snapshots(),
-                    () -> Login.of(database, fallback, null, null, null).reachesServer(),
-                    timeAndRandom.nanoClock());
+                    gate.snapshots(), () -> Login.ofPool(database, fallback).reachesServer(), nanoClock);
             outageDetector = outages;
         }
         StaleIfError policy = new StaleIfError(spec.staleIfErrorNanos());

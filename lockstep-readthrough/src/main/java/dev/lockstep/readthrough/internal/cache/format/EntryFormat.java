@@ -56,6 +56,11 @@ public final class EntryFormat {
         return generationEnd < 0 ? text : text.substring(0, generationEnd + 1);
     }
 
+    /** Whether the text begins like a value or a generation token, of any epoch. */
+    public static boolean isValueOrGeneration(@Nullable String text) {
+        return text != null && (text.startsWith("V") || text.startsWith("N"));
+    }
+
     /** Whether the text is a valid claim of any process. */
     public static boolean isClaim(@Nullable String text, String epochId) {
         return stripPrefix('C', epochId, text) != null;

@@ -22,6 +22,7 @@ import dev.lockstep.topology.Promise;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.Topology;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -335,7 +336,8 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     public GateSnapshot rejoinIfRemoved(GateSnapshot snapshot) throws SQLException {
         GateState state = snapshot.state();
         // A row without formats is blank or unnumbered, and a writer may hold it: waiting for it would stall this one.
-        return state.formats().isEmpty() || formats.isListedIn(state) ? snapshot : update(GateSnapshot::state);
+        boolean mayCommit = state.formats().isEmpty() || formats.isListedIn(state);
+        return mayCommit ? snapshot : update(GateSnapshot::state); // changes nothing but the reset, which joins
     }
 
     /** Disables caching for the shards of these slots, on behalf of a writer that cannot reach them. */
@@ -385,7 +387,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             throws SQLException {
         while (true) {
             GateRow row = readRow(connection);
-            GateSnapshot snapshot = row.isValid() ? snapshots.forReaders() : null;
+            GateSnapshot snapshot = row.isValid() ? snapshots.forReaders() : null; // null calls for a reset
             GateState next = snapshot == null ? resetState(row.state()) : decision.apply(snapshot);
             if (snapshot != null && next.equals(snapshot.state())) {
                 return Optional.of(snapshot);
@@ -473,9 +475,9 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             Node primary = shard.primary();
             ReplicationInfo info = primary == null || !primary.reachable() ? null : primary.info();
             if (info != null && info.role() == Role.PRIMARY) {
-                shard.slots()
-                        .forEach(slots -> shards.add(
-                                new ObservedShard(slots, info.position().replicationId(), info.parentReplicationId())));
+                for (SlotRange slots : shard.slots()) {
+                    shards.add(new ObservedShard(slots, info.position().replicationId(), info.parentReplicationId()));
+                }
             }
         }
         return shards;

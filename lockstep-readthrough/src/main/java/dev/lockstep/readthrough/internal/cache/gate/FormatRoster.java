@@ -72,7 +72,7 @@ final class FormatRoster {
                 boolean isGone = departed.formats.contains(format) && departed.heldLocks.isEmpty();
                 gate = isGone ? gate.withoutFormat(format) : gate;
             } else if (snapshot.ageNanos(format.revision(), nowNanos) >= (isOwn ? RENEWAL_NANOS : SILENCE_NANOS)) {
-                gate = gate.withFormat(new RunningFormat(format.number(), uniqueIds.get(), !isOwn));
+                gate = gate.withFormat(new RunningFormat(format.number(), uniqueIds.get(), /* isLeaving= */ !isOwn));
             }
         }
         return gate;
@@ -91,8 +91,8 @@ final class FormatRoster {
         if (leaving.isEmpty()) {
             return;
         }
-        BitSet held =
-                (BitSet) (leaving.equals(departure.formats) ? departure : Departure.of(leaving)).heldLocks.clone();
+        Departure before = leaving.equals(departure.formats) ? departure : Departure.of(leaving);
+        BitSet held = (BitSet) before.heldLocks.clone();
         held.andNot(findFreeLocks.apply(held));
         departure = new Departure(leaving, held);
         if (!held.isEmpty() && snapshot.ageNanos(leaving.getFirst().revision(), nowNanos) >= SILENCE_NANOS) {

@@ -137,8 +137,7 @@ public final class MultiSchemaGate implements Gate {
     private SchemaList registerAndFetch(@Nullable SchemaList before, long queriedAtNanos) {
         Long registeredAtNanos = before == null || before.otherSchemas == null ? null : before.registeredAtNanos;
         EntryReply reply = entries.get(listKey.key()).toCompletableFuture().join();
-        // An empty replication ID means that Redis gave no usable reply.
-        while (!reply.replicationId().isEmpty()) {
+        while (reply.isUsable()) {
             long nowMillis = timeAndRandom.wallClockMillis().getAsLong();
             Map<String, Long> expiryMillisBySchema = parse(reply.text(), nowMillis);
             Long expiresAtMillis = expiryMillisBySchema.remove(delegate.schema());

@@ -46,8 +46,8 @@ public final class OutageDetector implements AutoCloseable {
     private final BooleanSupplier isReachable;
     private final LongSupplier nanoClock;
     private final List<Consumer<GateSnapshot>> overdueListeners = new CopyOnWriteArrayList<>();
-    private final ScheduledExecutorService timer =
-            Executors.newSingleThreadScheduledExecutor(task -> daemon(task, "lockstep-outage"));
+    private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor(
+            Thread.ofPlatform().name("lockstep-outage").daemon().factory());
     private @Nullable Probe lastProbe;
 
     /** @param isReachable connects to the database, and may block */
@@ -77,7 +77,7 @@ public final class OutageDetector implements AutoCloseable {
         try {
             return probe.reachable.get(probe.deadlineNanos - nowNanos, TimeUnit.NANOSECONDS) ? null : last;
         } catch (TimeoutException e) {
-            return last;
+            return last; // a probe that takes too long counts as an outage
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return null;
@@ -111,14 +111,10 @@ public final class OutageDetector implements AutoCloseable {
                 wasUnreachable ? nowNanos + RECOVERY_NANOS : recoveryEndNanos,
                 CompletableFuture.supplyAsync(
                         isReachable::getAsBoolean,
-                        task -> daemon(task, "lockstep-outage-probe").start()));
+                        Thread.ofPlatform().name("lockstep-outage-probe").daemon()::start));
         log.debug("Polling the table lockstep_gate is taking too long; probing the database with a new connection");
         lastProbe = probe;
         return probe;
-    }
-
-    private static Thread daemon(Runnable task, String name) {
-        return Thread.ofPlatform().name(name).daemon().unstarted(task);
     }
 
     @Override

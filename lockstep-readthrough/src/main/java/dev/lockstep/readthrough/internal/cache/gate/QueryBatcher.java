@@ -57,7 +57,7 @@ final class QueryBatcher<Q, A extends @Nullable Object> {
         }
         if (!batch.completed) {
             throw new IllegalStateException(
-                    "Internal error: the thread running a batched database query terminated" + " without a result");
+                    "Internal error: the thread running a batched database query terminated without a result");
         }
         return batch.result;
     }

@@ -39,8 +39,8 @@ public final class DedicatedConnection implements AutoCloseable {
     private final Warnings warnings = new Warnings();
     private volatile @Nullable Connection connection;
     private boolean originalAutocommit;
-    /** The network timeout to restore; -1 if there is none to restore. */
-    private int originalTimeoutMillis;
+    /** The network timeout to restore; null if there is none to restore. */
+    private @Nullable Integer originalTimeoutMillis;
 
     private volatile boolean closed;
 
@@ -70,14 +70,14 @@ public final class DedicatedConnection implements AutoCloseable {
 
     /** Saves and overrides the connection's settings. Always returns true, which {@link #open} passes on. */
     private boolean prepare(Connection current) throws SQLException {
-        originalTimeoutMillis = -1;
+        originalTimeoutMillis = null;
         originalAutocommit = current.getAutoCommit();
         current.setAutoCommit(true);
         try {
             originalTimeoutMillis = current.getNetworkTimeout();
             current.setNetworkTimeout(Runnable::run, NETWORK_TIMEOUT_MILLIS);
         } catch (SQLFeatureNotSupportedException e) {
-            originalTimeoutMillis = -1; // the driver's own timeouts apply
+            originalTimeoutMillis = null; // the driver's own timeouts apply
         }
         return true;
     }
@@ -174,7 +174,7 @@ public final class DedicatedConnection implements AutoCloseable {
         try (Connection current = connection) {
             if (current != null) {
                 current.setAutoCommit(originalAutocommit);
-                if (originalTimeoutMillis >= 0) {
+                if (originalTimeoutMillis != null) {
                     current.setNetworkTimeout(Runnable::run, originalTimeoutMillis);
                 }
             }

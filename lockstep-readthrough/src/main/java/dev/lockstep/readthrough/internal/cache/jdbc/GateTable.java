@@ -9,6 +9,7 @@ import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.util.Objects;
+import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,8 +47,7 @@ public final class GateTable {
             case MYSQL, MARIADB -> "utc_timestamp(6)"; // whatever the connection's time zone is
             case H2 -> "current_timestamp";
         };
-        // Columns: 1 version, 2 state, 3 refuses writes, 4 server, 5 session ID, 6 has an alive row. In lockstep_alive,
-        // "since" is the first valid version of the gate.
+        // In lockstep_alive, "since" is the first valid version of the gate.
         readQuery = "select version, state, " + dialect.refusesWritesExpression() + ", " + dialect.serverIdExpression()
                 + (dialect.isMysql()
                         ? ", @@pseudo_thread_id, true"
@@ -83,14 +83,19 @@ public final class GateTable {
             if (!row.next()) {
                 throw SqlErrors.rowsMissing(dialect, "Table lockstep_gate has no row with the id 1.");
             }
-            String currentTag = currentServerTag(connection, row.getString(5), row.getString(4));
-            if (row.getBoolean(3)) {
+            long version = row.getLong(1);
+            String text = row.getString(2);
+            boolean refusesWrites = row.getBoolean(3);
+            String server = row.getString(4);
+            String sessionId = row.getString(5);
+            boolean hasAliveRow = row.getBoolean(6);
+            String currentTag = currentServerTag(connection, sessionId, server);
+            if (refusesWrites) {
                 throw SqlErrors.readOnlyError();
             }
-            String text = row.getString(2);
             String tag = GateText.serverTagOf(text);
             writtenElsewhere = tag != null && !tag.equals(currentTag);
-            return new GateRow(row.getLong(1), parse(text), row.getBoolean(6) && currentTag.equals(tag));
+            return new GateRow(version, parse(text), hasAliveRow && currentTag.equals(tag));
         } catch (SQLException e) {
             throw SqlErrors.translate(dialect, e);
         }
@@ -139,17 +144,15 @@ public final class GateTable {
         }
     }
 
-    /**
-     * Reads the gate on another server. Returns its version if it has that server's own tag, and so did not arrive by replication; else -1.
-     */
-    public long versionIfWrittenBy(Connection other, String schema, String server) throws SQLException {
+    /** Reads the gate on another server. Returns its version only if it has that server's own tag, and so did not arrive by replication. */
+    public OptionalLong versionIfWrittenBy(Connection other, String schema, String server) throws SQLException {
         String row = Sql.queryString(
                 other,
                 "select concat(version, ' ', state) from " + dialect.qualifiedTable(schema, "lockstep_gate")
                         + " where id = 1");
         return computeServerTag(other, server).equals(GateText.serverTagOf(row))
-                ? Long.parseLong(row.substring(0, row.indexOf(' ')))
-                : -1;
+                ? OptionalLong.of(Long.parseLong(row.substring(0, row.indexOf(' '))))
+                : OptionalLong.empty();
     }
 
     /**

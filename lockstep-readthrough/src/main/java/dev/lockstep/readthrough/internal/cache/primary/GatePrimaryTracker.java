@@ -9,6 +9,7 @@ import dev.lockstep.readthrough.internal.cache.protocol.GateSnapshot;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -163,15 +164,16 @@ public final class GatePrimaryTracker extends PrimaryTracker {
     /** Accepts a server as the new primary if it wrote its gate row itself, with at least the latest known version. */
     @Override
     boolean tryAcceptSuccessor(Connection connection, String server) {
+        if (acceptedSuccessors.contains(server)) {
+            return false;
+        }
         try {
-            // The version is -1 if the server was accepted before, or did not write its gate row itself.
-            long version =
-                    acceptedSuccessors.contains(server) ? -1 : table.versionIfWrittenBy(connection, schema, server);
+            OptionalLong version = table.versionIfWrittenBy(connection, schema, server);
             synchronized (this) {
-                if (version < 0 || version < latestRow.version) {
+                if (version.isEmpty() || version.getAsLong() < latestRow.version) {
                     return false;
                 }
-                latestRow = new RowVersion(server, version);
+                latestRow = new RowVersion(server, version.getAsLong());
             }
         } catch (SQLException e) {
             return false;

@@ -78,6 +78,7 @@ public final class PrimarySearch {
     private static final int MIN_ATTEMPTS = 16;
 
     private final Failures failures;
+    private final PrimaryTracker tracker;
     private final Goal goal;
     private DiscardBudget discardBudget;
 
@@ -91,14 +92,13 @@ public final class PrimarySearch {
     public PrimarySearch(Failures failures, Goal goal) {
         this.failures = failures;
         this.goal = goal;
-        discardBudget = new DiscardBudget(failures.tracker.dialect);
-        primaryChangeCount = failures.tracker.changeCount();
+        tracker = failures.tracker;
+        discardBudget = new DiscardBudget(tracker.dialect);
+        primaryChangeCount = tracker.changeCount();
     }
 
     /** Aborts the connection if another one may reach the primary, and returns whether it did. */
     public boolean discardIfWrongServer(Connection connection, ReadOrigin origin) {
-        // A SUCCESSOR is a newly found primary. With SPLIT_BY_PROXY, a proxy routes each statement, so another
-        // connection would not help. OTHER is a replica or an unrelated server.
         boolean isWrong = switch (origin.kind()) {
             case PRIMARY, SUCCESSOR, SPLIT_BY_PROXY -> false;
             case FORMER_PRIMARY -> true;
@@ -111,26 +111,24 @@ public final class PrimarySearch {
             return false;
         }
         if (discardBudget.countAndCheckExhausted(origin.server(), connection)) {
-            boolean intended = failures.tracker.isPrimaryAvailable();
-            if (primaryChangeCount == failures.tracker.changeCount()) {
+            boolean intended = tracker.isPrimaryAvailable();
+            if (primaryChangeCount == tracker.changeCount()) {
                 failed = true;
                 failures.add(origin.server(), primaryChangeCount, intended);
                 return false;
             }
             // The primary changed during the search, so start again with a new budget.
-            discardBudget = new DiscardBudget(failures.tracker.dialect);
-            primaryChangeCount = failures.tracker.changeCount();
+            discardBudget = new DiscardBudget(tracker.dialect);
+            primaryChangeCount = tracker.changeCount();
         }
-        long nowNanos = failures.tracker.nanoClock.getAsLong();
+        long nowNanos = tracker.nanoClock.getAsLong();
         if (attempts++ == 0) {
             startNanos = nowNanos;
         } else if (attempts > MIN_ATTEMPTS && nowNanos - startNanos > TIMEOUT_NANOS) {
             // A large pool may still hold old connections, so a timeout never marks a former primary as intended.
             failed = true;
-            failures.add(
-                    origin.server(),
-                    primaryChangeCount,
-                    origin.kind() == ReadOrigin.Kind.OTHER && failures.tracker.isPrimaryAvailable());
+            boolean intended = origin.kind() == ReadOrigin.Kind.OTHER && tracker.isPrimaryAvailable();
+            failures.add(origin.server(), primaryChangeCount, intended);
             return false;
         }
         Sql.discard(connection);

@@ -64,8 +64,8 @@ public final class PrimaryVerifier {
         for (int i = 0; i < PROBE_COUNT && !readWriteSplit; i++) {
             String readServer = queryReadRoute(connection).server;
             if (!readServer.equals(writeServer)) {
-                writeServer = queryStatus(connection, writeRouteQuery)
-                        .server; // a pooler may have moved the connection to a new primary
+                // A pooler may have moved the connection to a new primary.
+                writeServer = queryStatus(connection, writeRouteQuery).server;
                 if (!readServer.equals(writeServer)) {
                     markReadWriteSplit();
                 }

@@ -12,4 +12,9 @@ public record EntryReply(@Nullable String text, String replicationId) {
 
     /** Redis did not answer, or its slot is migrating. */
     public static final EntryReply UNAVAILABLE = new EntryReply(null, "");
+
+    /** False if the command has failed, or its reply cannot be attributed to a primary. */
+    public boolean isUsable() {
+        return !replicationId.isEmpty();
+    }
 }

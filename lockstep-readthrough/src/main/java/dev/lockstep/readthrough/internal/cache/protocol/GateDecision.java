@@ -59,7 +59,7 @@ public final class GateDecision {
     }
 
     private static boolean canReplace(SlotEpoch old, ObservedShard shard, GateSnapshot snapshot, long nowNanos) {
-        return old.hasReplicationId(String.valueOf(shard.parentReplicationId()))
+        return old.hasReplicationId(shard.parentReplicationId())
                 || nowNanos - snapshot.knownSinceNanos(old) >= SETTLE_NANOS;
     }
 
@@ -71,6 +71,6 @@ public final class GateDecision {
                 SlotRange.ALL,
                 old -> old.isClosed() || !unreachableReplicationIds.contains(old.replicationId())
                         ? old
-                        : new SlotEpoch(old.firstSlot(), newEpochId, ""));
+                        : new SlotEpoch(old.firstSlot(), newEpochId, SlotEpoch.CLOSED));
     }
 }

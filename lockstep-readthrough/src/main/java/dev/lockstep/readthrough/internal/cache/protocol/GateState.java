@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 public record GateState(List<SlotEpoch> epochs, List<NearLease> leases, List<RunningFormat> formats) {
 
     /** The state after the migration: all slots are closed. */
-    public static final GateState INITIAL = new GateState(List.of(new SlotEpoch(0, "0", "")));
+    public static final GateState INITIAL = new GateState(List.of(new SlotEpoch(0, "0", SlotEpoch.CLOSED)));
 
     /**
      * The current epoch of a slot range.
@@ -29,7 +29,10 @@ public record GateState(List<SlotEpoch> epochs, List<NearLease> leases, List<Run
      */
     public record SlotEpoch(int firstSlot, String epochId, String replicationId) {
 
-        public boolean hasReplicationId(String other) {
+        /** The replication ID of a closed range. */
+        static final String CLOSED = "";
+
+        public boolean hasReplicationId(@Nullable String other) {
             return !isClosed() && replicationId.equals(other);
         }
 
@@ -154,7 +157,7 @@ public record GateState(List<SlotEpoch> epochs, List<NearLease> leases, List<Run
     }
 
     public GateState withAllSlotsClosed(String epochId) {
-        return withReplicationId(SlotRange.ALL, "", epochId);
+        return withReplicationId(SlotRange.ALL, SlotEpoch.CLOSED, epochId);
     }
 
     /** Applies a change to these slots only, splitting and merging ranges as needed. */

@@ -83,8 +83,9 @@ public record InvalidationState(
                     || !epoch.epochId().equals(before.epochAt(slot).epochId())) {
                 // The slot is done. The final wait counts from the most recently seen epoch of any slot.
                 long knownSinceNanos = snapshot.knownSinceNanos(epoch);
-                latestNanos =
-                        latestNanos == null || knownSinceNanos - latestNanos > 0 ? (Long) knownSinceNanos : latestNanos;
+                if (latestNanos == null || knownSinceNanos - latestNanos > 0) {
+                    latestNanos = knownSinceNanos;
+                }
             } else {
                 remaining.add(slot);
             }

@@ -74,10 +74,6 @@ public record ReadState(
      * Begins a read with a current state of the gate. If the gate has closed either slot (disabled caching for it), the read bypasses
      * Redis.
      */
-    static ReadState start(GateState gate, int keySlot, int generationSlot, String readId) {
-        return start(gate, keySlot, generationSlot, readId, GenerationPolicy.LONG_LIVED);
-    }
-
     public static ReadState start(
             GateState gate, int keySlot, int generationSlot, String readId, GenerationPolicy generationPolicy) {
         SlotEpoch keyEpoch = gate.epochAt(keySlot);
@@ -127,7 +123,7 @@ public record ReadState(
     public ReadState afterGetOrClaim(EntryReply keyReply, EntryReply generationReply) {
         if (!this.keyEpoch.hasReplicationId(keyReply.replicationId())
                 || !this.generationEpoch.hasReplicationId(generationReply.replicationId())) {
-            return transitionTo(Step.LOAD_UNCACHED, null, null);
+            return bypassRedis();
         }
         return evaluateEntries(keyReply.text() == null ? claim() : keyReply.text(), generationReply.text());
     }
@@ -139,27 +135,18 @@ public record ReadState(
      */
     public ReadState startRefresh(long refreshDeadlineMillis) {
         String marked = Payload.withRefreshId(String.valueOf(payload), refreshDeadlineMillis, readId);
-        return new ReadState(
-                Step.MARK_REFRESH,
-                keyEpoch,
-                generationEpoch,
-                readId,
-                keyEntry,
-                generationEntry,
-                marked,
-                generationPolicy);
+        return withPayload(Step.MARK_REFRESH, marked);
     }
 
     /** Takes the entry that is in Redis after a compare-and-set, whether or not that succeeded. */
     public ReadState afterCompareAndSet(EntryReply reply) {
         boolean isGenerationStep = nextStep == Step.CREATE_GENERATION;
         if (!(isGenerationStep ? generationEpoch : keyEpoch).hasReplicationId(reply.replicationId())) {
-            return transitionTo(Step.LOAD_UNCACHED, null, null);
+            return bypassRedis();
         }
         if (nextStep == Step.MARK_REFRESH) {
-            return newEntry().equals(reply.text())
-                    ? transitionTo(Step.LOAD, reply.text(), generationEntry)
-                    : transitionTo(Step.LOAD_UNCACHED, null, null);
+            boolean isMarked = newEntry().equals(reply.text());
+            return isMarked ? transitionTo(Step.LOAD, reply.text(), generationEntry) : bypassRedis();
         }
         return isGenerationStep
                 ? evaluateEntries(keyEntry, reply.text())
@@ -173,14 +160,21 @@ public record ReadState(
 
     /** Pass false if the check failed. */
     public ReadState afterLockCheck(boolean locksFree) {
-        return locksFree
-                ? transitionTo(Step.LOAD, keyEntry, generationEntry)
-                : transitionTo(Step.LOAD_UNCACHED, null, null);
+        return locksFree ? transitionTo(Step.LOAD, keyEntry, generationEntry) : bypassRedis();
     }
 
     public ReadState afterLoad(String loaded) {
+        return withPayload(Step.FILL, loaded);
+    }
+
+    /** Gives up on Redis for this read. */
+    public ReadState bypassRedis() {
+        return transitionTo(Step.LOAD_UNCACHED, null, null);
+    }
+
+    private ReadState withPayload(Step step, String newPayload) {
         return new ReadState(
-                Step.FILL, keyEpoch, generationEpoch, readId, keyEntry, generationEntry, loaded, generationPolicy);
+                step, keyEpoch, generationEpoch, readId, keyEntry, generationEntry, newPayload, generationPolicy);
     }
 
     /**

@@ -13,6 +13,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class BypassTracker {
 
+    /** The load time of a read that ran no load. It never counts as the quickest. */
+    static final long NO_LOAD = Long.MAX_VALUE;
+
     static final int MISS_THRESHOLD = 20;
     static final long MIN_BYPASS_NANOS = TimeUnit.SECONDS.toNanos(2);
     private static final long MAX_BYPASS_NANOS = TimeUnit.SECONDS.toNanos(8);
@@ -40,7 +43,7 @@ final class BypassTracker {
         int misses;
         int reads;
         long totalReadNanos;
-        long minLoadNanos = Long.MAX_VALUE;
+        long minLoadNanos = NO_LOAD;
 
         Observed(String key, long startNanos, long bypassNanos) {
             this.key = key;
@@ -83,7 +86,7 @@ final class BypassTracker {
     /**
      * Counts a read through the cache, and returns whether the key bypasses it from now on.
      *
-     * @param loadNanos how long its load took; {@link Long#MAX_VALUE} if it had none
+     * @param loadNanos how long its load took, or {@link #NO_LOAD}
      */
     boolean recordRead(String key, long readStartNanos, long nowNanos, boolean missed, long loadNanos) {
         int bucket = bucketOf(key);

@@ -24,16 +24,13 @@ record ExpiringPayload(String payload, long ttlMillis) {
         if (baseTtlMillis == 0) {
             return new ExpiringPayload(loaded, 0);
         }
-        long ttlMillis = Math.max(
-                1,
-                baseTtlMillis - (long) (baseTtlMillis * timeAndRandom.random().getAsDouble() / 10));
+        long jitterMillis = (long) (baseTtlMillis * timeAndRandom.random().getAsDouble() / 10);
+        long ttlMillis = Math.max(1, baseTtlMillis - jitterMillis);
         long refreshDelayMillis = ttlMillis - spec.refreshAheadMillis();
-        boolean refreshes = spec.refreshAheadMillis() > 0 && refreshDelayMillis > 0;
-        return new ExpiringPayload(
-                refreshes
-                        ? Payload.withRefreshTime(
-                                loaded, timeAndRandom.wallClockMillis().getAsLong() + refreshDelayMillis)
-                        : loaded,
-                ttlMillis);
+        if (spec.refreshAheadMillis() <= 0 || refreshDelayMillis <= 0) {
+            return new ExpiringPayload(loaded, ttlMillis);
+        }
+        long refreshAtMillis = timeAndRandom.wallClockMillis().getAsLong() + refreshDelayMillis;
+        return new ExpiringPayload(Payload.withRefreshTime(loaded, refreshAtMillis), ttlMillis);
     }
 }

@@ -4,6 +4,7 @@ import dev.lockstep.readthrough.ValueCodec;
 import dev.lockstep.readthrough.internal.cache.format.EntryFormat;
 import dev.lockstep.readthrough.internal.cache.format.Payload;
 import dev.lockstep.readthrough.internal.cache.format.PayloadHeader;
+import dev.lockstep.readthrough.internal.cache.read.LookupResult.Hit;
 import dev.lockstep.readthrough.internal.cache.store.RedisEntries;
 import io.lettuce.core.codec.RedisCodec;
 import java.nio.ByteBuffer;
@@ -48,16 +49,16 @@ final class NearEntry<V> {
      * returns null if the value is already decoded; otherwise decoding throws.
      */
     @Nullable
-    LookupResult<V> valueFor(String keyFingerprint, ValueCodec<V> codec) {
+    Hit<V> valueFor(String keyFingerprint, ValueCodec<V> codec) {
         String encoded = payload;
         if (encoded != null) {
             V value = Payload.decodeVerified(encoded, keyFingerprint, codec);
             if (value != null && !codec.isShareable(value)) {
-                return LookupResult.found(value);
+                return new Hit<>(value);
             }
             share(keyFingerprint, value);
         }
-        return keyFingerprint.equals(sharedFingerprint) ? LookupResult.found(sharedValue) : null;
+        return keyFingerprint.equals(sharedFingerprint) ? new Hit<>(sharedValue) : null;
     }
 
     private synchronized void share(String keyFingerprint, @Nullable V value) {

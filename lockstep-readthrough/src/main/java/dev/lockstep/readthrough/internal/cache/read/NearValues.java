@@ -14,15 +14,19 @@ import dev.lockstep.readthrough.internal.cache.protocol.Gate;
 import dev.lockstep.readthrough.internal.cache.protocol.GateState;
 import dev.lockstep.readthrough.internal.cache.protocol.OpenGate;
 import dev.lockstep.readthrough.internal.cache.protocol.ReadState;
+import dev.lockstep.readthrough.internal.cache.read.LookupResult.Hit;
 import dev.lockstep.readthrough.internal.cache.store.Keyspace;
 import dev.lockstep.readthrough.internal.cache.store.ParentToken;
 import dev.lockstep.readthrough.internal.cache.store.RedisKey;
+import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -71,7 +75,7 @@ public final class NearValues<K, V> implements AutoCloseable {
      * Returns the near cache's value for a key if it is valid; else null. Does not contact Redis, but may query the database if this
      * process's snapshot of the gate has expired.
      */
-    public @Nullable LookupResult<V> find(Keyspace keyspace, K key) {
+    public @Nullable Hit<V> find(Keyspace keyspace, K key) {
         GateState state = gate.currentState(); // a snapshot, up to one second old
         // Serve nothing until all writers are known to wait for this cache's lease.
         if (state == null || !gate.allowsNearHits(leaseId, leaseNanos)) {
@@ -92,7 +96,7 @@ public final class NearValues<K, V> implements AutoCloseable {
         if (fingerprint == null) {
             return null;
         }
-        LookupResult<V> hit;
+        Hit<V> hit;
         try {
             hit = entry.valueFor(fingerprint, keyspace.codec(spec));
         } catch (RuntimeException e) {
@@ -150,21 +154,26 @@ public final class NearValues<K, V> implements AutoCloseable {
             Function<K, Keyspace> keyspaces,
             Collection<? extends K> keys,
             Function<Collection<K>, Map<K, V>> fetchMissing) {
-        Map<K, Optional<LookupResult<V>>> hitsByKey = new LinkedHashMap<>();
-        keys.forEach(key ->
-                hitsByKey.computeIfAbsent(key, any -> Optional.ofNullable(find(keyspaces.apply(key), key))));
-        List<K> missing = hitsByKey.entrySet().stream()
-                .filter(entry -> entry.getValue().isEmpty())
-                .map(Map.Entry::getKey)
-                .toList();
+        Set<K> distinctKeys = new LinkedHashSet<>(keys);
+        Map<K, Hit<V>> hitsByKey = new HashMap<>();
+        List<K> missing = new ArrayList<>();
+        for (K key : distinctKeys) {
+            Hit<V> hit = find(keyspaces.apply(key), key);
+            if (hit == null) {
+                missing.add(key);
+            } else {
+                hitsByKey.put(key, hit);
+            }
+        }
         Map<K, V> fetched = missing.isEmpty() ? Map.of() : fetchMissing.apply(missing);
         Map<K, V> values = new LinkedHashMap<>();
-        hitsByKey.forEach((key, hit) -> {
-            V value = hit.isPresent() ? hit.get().value() : fetched.get(key);
+        for (K key : distinctKeys) {
+            Hit<V> hit = hitsByKey.get(key);
+            V value = hit == null ? fetched.get(key) : hit.value();
             if (value != null) {
                 values.put(key, value);
             }
-        });
+        }
         return values;
     }
 

@@ -13,6 +13,7 @@ import dev.lockstep.readthrough.internal.cache.store.RecentGenerations;
 import dev.lockstep.readthrough.internal.cache.store.RedisEntries;
 import dev.lockstep.readthrough.internal.cache.store.RedisKey;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -23,26 +24,12 @@ import org.jspecify.annotations.Nullable;
  * <p>A reader gets the tokens first, then checks that no writer holds the parents' database locks, and then loads. So a concurrent clear
  * either is noticed by its lock, or deletes the token afterwards.
  */
-final class ParentGenerations {
-
-    private final Gate gate;
-    private final RedisEntries entries;
-    private final RecentGenerations recentGenerations;
-    private final UnresponsiveShards unresponsiveShards;
-    private final TimeAndRandom timeAndRandom;
-
-    ParentGenerations(
-            Gate gate,
-            RedisEntries entries,
-            RecentGenerations recentGenerations,
-            UnresponsiveShards unresponsiveShards,
-            TimeAndRandom timeAndRandom) {
-        this.gate = gate;
-        this.entries = entries;
-        this.recentGenerations = recentGenerations;
-        this.unresponsiveShards = unresponsiveShards;
-        this.timeAndRandom = timeAndRandom;
-    }
+record ParentGenerations(
+        Gate gate,
+        RedisEntries entries,
+        RecentGenerations recentGenerations,
+        UnresponsiveShards unresponsiveShards,
+        TimeAndRandom timeAndRandom) {
 
     /**
      * Returns a parent's token from memory or from Redis, and creates it if there is no valid one. Completes with null if Redis cannot be
@@ -60,18 +47,17 @@ final class ParentGenerations {
     }
 
     private CompletableFuture<EntryReply> recentOrFetched(ParentToken parent, SlotEpoch epoch) {
-        CompletableFuture<EntryReply> recent =
-                recentGenerations.get(parent.key().key());
+        String key = parent.key().key();
+        CompletableFuture<EntryReply> recent = recentGenerations.get(key);
         Supplier<CompletableFuture<EntryReply>> fetch =
-                () -> recentGenerations.fetch(parent.key().key(), () -> fetchOrCreate(parent, epoch));
+                () -> recentGenerations.fetch(key, () -> fetchOrCreate(parent, epoch));
+        if (recent == null) {
+            return fetch.get();
+        }
         // Another reader's fetch may not create the token. If it has failed, though, a second one would double the
         // wait.
-        return recent == null
-                ? fetch.get()
-                : recent.thenCompose(reply ->
-                        reply.replicationId().isEmpty() || parent.policy().validToken(reply, epoch) != null
-                                ? recent
-                                : fetch.get());
+        return recent.thenCompose(
+                reply -> reply.isUsable() && parent.policy().validToken(reply, epoch) == null ? fetch.get() : recent);
     }
 
     private CompletableFuture<EntryReply> fetchOrCreate(ParentToken parent, SlotEpoch epoch) {
@@ -80,10 +66,11 @@ final class ParentGenerations {
         long sentAtNanos = timeAndRandom.nanoClock().getAsLong();
         String text = EntryFormat.encodeGeneration(
                 epoch.epochId(), policy.readerToken(timeAndRandom.uniqueIds().get()));
-        return (parent.kind() != ParentToken.Kind.CACHE
-                        ? entries.getOrCreate(generationKey.key(), text, policy.ttlMillis())
-                        : entries.get(generationKey.key()))
-                .thenCompose(reply -> {
+        CompletionStage<EntryReply> existing = switch (parent.kind()) {
+            case CACHE -> entries.get(generationKey.key());
+            case TABLE, ROW -> entries.getOrCreate(generationKey.key(), text, policy.ttlMillis());
+        };
+        return existing.thenCompose(reply -> {
                     if (!epoch.hasReplicationId(reply.replicationId()) || policy.validToken(reply, epoch) != null) {
                         return CompletableFuture.completedFuture(reply);
                     }

@@ -20,6 +20,7 @@ final class ReadCostMonitor {
     private final LongSupplier nanoClock;
     private final Warnings warnings;
     private final BypassTracker bypass = new BypassTracker();
+    /** The limit of {@link WaitMode#ADAPTIVE}; none until such a wait has timed out. */
     private volatile long adaptiveWaitNanos = Long.MAX_VALUE;
 
     ReadCostMonitor(Keyspace keyspace, CacheConfig<?> spec, LongSupplier nanoClock, Warnings warnings) {
@@ -33,7 +34,7 @@ final class ReadCostMonitor {
         return spec.mayBypass() && bypass.isBypassed(redisKey.key(), nanoClock.getAsLong());
     }
 
-    /** Records a finished read; {@code loadNanos} is {@link Long#MAX_VALUE} if it had no load. */
+    /** Records a finished read; {@code loadNanos} may be {@link BypassTracker#NO_LOAD}. */
     void recordRead(RedisKey redisKey, long startNanos, boolean missed, long loadNanos) {
         if (spec.mayBypass()
                 && bypass.recordRead(redisKey.key(), startNanos, nanoClock.getAsLong(), missed, loadNanos)) {

@@ -10,6 +10,8 @@ import dev.lockstep.readthrough.internal.cache.protocol.EntryReply;
 import dev.lockstep.readthrough.internal.cache.protocol.Gate;
 import dev.lockstep.readthrough.internal.cache.protocol.GateState;
 import dev.lockstep.readthrough.internal.cache.protocol.ReadState;
+import dev.lockstep.readthrough.internal.cache.read.LookupResult.Hit;
+import dev.lockstep.readthrough.internal.cache.read.LookupResult.Miss;
 import dev.lockstep.readthrough.internal.cache.store.Keyspace;
 import dev.lockstep.readthrough.internal.cache.store.LoadVerifier;
 import dev.lockstep.readthrough.internal.cache.store.RecentGenerations;
@@ -33,9 +35,9 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Performs the I/O of cache reads, as directed by each key's state machine. The keys of one call share a pipeline, lock check and load.
- *
- * <p>To give up on Redis, a read passes {@code UNAVAILABLE} replies to its state, which leads to an uncached load.
+ * Performs the I/O of cache reads, as directed by each key's {@link ReadState}. Each round sends the commands of a step, receives the
+ * replies, and ends the hits. For the misses it checks the writers' locks and loads, or waits for another reader's load. The keys of one call
+ * share a pipeline, lock check and load.
  */
 public final class ReadExecutor<K, V> {
 
@@ -66,7 +68,6 @@ public final class ReadExecutor<K, V> {
     /** Renews this process's claims during their loads, and wakes local waiters afterwards. */
     private final ActiveClaims activeClaims;
 
-    private final EntryWriter writer;
     /** Lets a key bypass the cache for a while if caching makes its reads slower. */
     private final ReadCostMonitor costMonitor;
 
@@ -77,20 +78,21 @@ public final class ReadExecutor<K, V> {
         final Keyspace keyspace;
         final K key;
         final KeyText keyText;
-        final long startNanos = timeAndRandom.nanoClock().getAsLong();
+        final long startNanos = nowNanos();
         final RedisKey valueKey;
         final RedisKey generationKey;
 
         ReadState state;
         final ReadTokens tokens;
 
+        /** What was found or loaded; null if the key has no value. */
         @Nullable
-        StatementLog statements;
+        V value;
 
-        /** Null until this read has found another reader's claim. */
-        @Nullable
-        ClaimWait claimWait;
+        /** Whether Redis answered, but had no usable value. */
+        boolean missed;
 
+        // The commands in flight, from send() to receive().
         long sentAtNanos;
 
         @Nullable
@@ -100,26 +102,29 @@ public final class ReadExecutor<K, V> {
         CompletableFuture<EntryReply> pendingGeneration;
 
         @Nullable
-        Supplier<@Nullable LookupResult<V>> pendingStale;
-
-        @Nullable
-        V value;
-
-        /** Whether Redis answered, but had no usable value. */
-        boolean missed;
-
-        long loadStartNanos;
-
-        /** How often the database's primary had changed when the load began. */
-        long primaryChangeCount;
+        Supplier<@Nullable Hit<V>> pendingStale;
 
         WaitMode waitMode = WaitMode.FULL;
-        boolean waitTimedOut;
+
+        /** Null until this read has found another reader's claim. */
+        @Nullable
+        ClaimWait claimWait;
 
         @Nullable
         String firstOtherClaim;
 
+        /** Whether the key now has a different claim than {@link #firstOtherClaim}, so that the first load has stored nothing. */
         boolean sawLaterClaim;
+
+        boolean adaptiveWaitTimedOut;
+
+        /** What the load has run; null unless the cache verifies that. */
+        @Nullable
+        StatementLog statements;
+
+        // When the caller began its own load, and how often the database's primary had changed by then.
+        long loadStartNanos;
+        long primaryChangeCount;
 
         Read(Keyspace keyspace, K key) {
             this.keyspace = keyspace;
@@ -141,12 +146,16 @@ public final class ReadExecutor<K, V> {
                     timeAndRandom.uniqueIds().get(),
                     keyspace.generationPolicy());
             return unresponsiveShards.shouldSkip(valueKey) || unresponsiveShards.shouldSkip(generationKey)
-                    ? initial.afterGetOrClaim(EntryReply.UNAVAILABLE, EntryReply.UNAVAILABLE)
+                    ? initial.bypassRedis()
                     : initial;
         }
 
+        boolean isAt(ReadState.Step step) {
+            return state.nextStep() == step;
+        }
+
         void send() {
-            sentAtNanos = timeAndRandom.nanoClock().getAsLong();
+            sentAtNanos = nowNanos();
             switch (state.nextStep()) {
                 case GET_OR_CLAIM -> {
                     // The token must come from a primary. Eventually consistent caches read it with a plain GET, so
@@ -177,10 +186,10 @@ public final class ReadExecutor<K, V> {
 
         /** A read that would bypass Redis gets a stale value instead, if the reason is an outage of the database. */
         boolean tryCompleteAsStale() {
-            if (staleValues == null || state.nextStep() != ReadState.Step.LOAD_UNCACHED) {
+            if (staleValues == null || !isAt(ReadState.Step.LOAD_UNCACHED)) {
                 return false;
             }
-            LookupResult<V> stale = (pendingStale == null ? staleValues.lookUp(keyspace, keyText) : pendingStale).get();
+            Hit<V> stale = (pendingStale == null ? staleValues.lookUp(keyspace, keyText) : pendingStale).get();
             if (stale != null) {
                 value = stale.value();
                 hits.increment();
@@ -196,25 +205,23 @@ public final class ReadExecutor<K, V> {
                 return;
             }
             EntryReply reply = pending.toCompletableFuture().join();
-            unresponsiveShards.recordReply(
-                    state.nextStep() == ReadState.Step.CREATE_GENERATION ? generationKey : valueKey,
-                    reply,
-                    sentAtNanos);
-            state = state.nextStep() == ReadState.Step.GET_OR_CLAIM
+            RedisKey answeredKey = isAt(ReadState.Step.CREATE_GENERATION) ? generationKey : valueKey;
+            unresponsiveShards.recordReply(answeredKey, reply, sentAtNanos);
+            state = isAt(ReadState.Step.GET_OR_CLAIM)
                     ? state.afterGetOrClaim(reply, awaitGeneration())
                     : state.afterCompareAndSet(reply);
-            if (state.nextStep() == ReadState.Step.LOAD_UNCACHED) {
+            if (isAt(ReadState.Step.LOAD_UNCACHED)) {
                 entries.compareAndDelete(valueKey.key(), state.claim());
                 // Redis replied, so the gate may not reflect a failover yet.
-                if (!reply.replicationId().isEmpty()) {
+                if (reply.isUsable()) {
                     gate.pollFaster();
                 }
             }
-            if (state.nextStep() == ReadState.Step.AWAIT_OTHER_LOAD) {
+            if (isAt(ReadState.Step.AWAIT_OTHER_LOAD)) {
                 sawLaterClaim = firstOtherClaim != null && !firstOtherClaim.equals(reply.text());
                 firstOtherClaim = firstOtherClaim == null ? reply.text() : firstOtherClaim;
             }
-            if (state.nextStep() == ReadState.Step.CHECK_LOCKS) {
+            if (isAt(ReadState.Step.CHECK_LOCKS)) {
                 missed = true;
                 tokens.onMiss();
                 activeClaims.register(valueKey.key(), state.claim(), sentAtNanos);
@@ -247,7 +254,7 @@ public final class ReadExecutor<K, V> {
 
         @Override
         public boolean isHeld() {
-            return state.nextStep() == ReadState.Step.LOAD;
+            return isAt(ReadState.Step.LOAD);
         }
 
         @Override
@@ -270,11 +277,8 @@ public final class ReadExecutor<K, V> {
                         e);
             }
             // If the primary changed, a replica may have answered, and been promoted before the caller checked it.
-            fillOrRelease(
-                    payload,
-                    maxTtlMillis,
-                    decodable && primaryChangeCount == loads.connectionChecks.primaryChangeCount(),
-                    timeAndRandom.nanoClock().getAsLong() - loadStartNanos);
+            boolean cacheable = decodable && primaryChangeCount == loads.connectionChecks.primaryChangeCount();
+            fillOrRelease(payload, maxTtlMillis, cacheable, nowNanos() - loadStartNanos);
         }
 
         void onLoaded(String payload, LoadExecutor.LoadResult<?> load) {
@@ -285,7 +289,7 @@ public final class ReadExecutor<K, V> {
 
         private void fillOrRelease(String payload, long maxTtlMillis, boolean cacheable, long loadNanos) {
             costMonitor.recordRead(valueKey, startNanos, missed, loadNanos);
-            if (waitTimedOut) {
+            if (adaptiveWaitTimedOut) {
                 costMonitor.onLoadAfterWaitTimeout(loadNanos);
             }
             Keyspace verified = isHeld() && cacheable && !costMonitor.bypassIfTooSlow(valueKey, loadNanos)
@@ -296,7 +300,7 @@ public final class ReadExecutor<K, V> {
                 ExpiringPayload expiring = ExpiringPayload.of(
                         Payload.withFingerprint(payload, fingerprint, value), maxTtlMillis, spec, timeAndRandom);
                 state = state.afterLoad(expiring.payload());
-                writer.store(verified, valueKey, state, expiring.ttlMillis());
+                entries.store(verified, valueKey, state, expiring.ttlMillis());
             } else {
                 unfilled.increment();
                 if (isHeld()) {
@@ -310,8 +314,8 @@ public final class ReadExecutor<K, V> {
         public void close() {
             if (isHeld()) {
                 releaseClaim();
-            } else if (waitTimedOut) {
-                costMonitor.onLoadAfterWaitTimeout(timeAndRandom.nanoClock().getAsLong() - loadStartNanos);
+            } else if (adaptiveWaitTimedOut) {
+                costMonitor.onLoadAfterWaitTimeout(nowNanos() - loadStartNanos);
             }
         }
 
@@ -325,8 +329,21 @@ public final class ReadExecutor<K, V> {
             activeClaims.end(valueKey.key(), state.claim());
         }
 
+        boolean needsLoad() {
+            return isAt(ReadState.Step.LOAD) || isAt(ReadState.Step.LOAD_UNCACHED);
+        }
+
+        /** The caller loads the value itself, and then calls {@link #fill} or {@link #close}. */
+        void beginCallersLoad() {
+            loads.loadCount.increment();
+            loadStartNanos = nowNanos();
+            primaryChangeCount = loads.connectionChecks.primaryChangeCount();
+            LoadVerifier verifier = keyspace.verifier();
+            statements = verifier == null || !isHeld() ? null : verifier.newLog();
+        }
+
         boolean mayWait() {
-            long elapsedNanos = timeAndRandom.nanoClock().getAsLong() - startNanos;
+            long elapsedNanos = nowNanos() - startNanos;
             return waitMode.waitsFor(!sawLaterClaim, elapsedNanos > spec.maxWaitNanos());
         }
 
@@ -336,7 +353,7 @@ public final class ReadExecutor<K, V> {
          * @param usesLoader whether the cache's loader would run that load, rather than the caller
          */
         void awaitOtherLoad(boolean usesLoader) {
-            long nowNanos = timeAndRandom.nanoClock().getAsLong();
+            long nowNanos = nowNanos();
             if (claimWait == null) {
                 claimWait = new ClaimWait(nowNanos + costMonitor.waitNanos(waitMode));
                 missed = true;
@@ -349,9 +366,9 @@ public final class ReadExecutor<K, V> {
                 state = initialState();
             } else {
                 costMonitor.onWaitTimeout();
-                waitTimedOut =
+                adaptiveWaitTimedOut =
                         waitMode == WaitMode.ADAPTIVE && !Thread.currentThread().isInterrupted();
-                state = state.afterGetOrClaim(EntryReply.UNAVAILABLE, EntryReply.UNAVAILABLE);
+                state = state.bypassRedis();
             }
         }
     }
@@ -376,7 +393,6 @@ public final class ReadExecutor<K, V> {
         this.warnings = warnings;
         this.hitListener = hitListener;
         activeClaims = new ActiveClaims(spec, entries, timeAndRandom.nanoClock());
-        writer = new EntryWriter(entries);
         costMonitor = new ReadCostMonitor(keyspace, spec, timeAndRandom.nanoClock(), warnings);
         this.unresponsiveShards = unresponsiveShards;
         recentGenerations = new RecentGenerations(timeAndRandom.nanoClock());
@@ -423,22 +439,18 @@ public final class ReadExecutor<K, V> {
             read.send();
             read.receive();
             if (tryCompleteAsHit(read)) {
-                return LookupResult.found(read.value);
+                return new Hit<>(read.value);
             }
             checkLocks(List.of(read));
-            if (read.state.nextStep() == ReadState.Step.AWAIT_OTHER_LOAD && !read.mayWait()) {
-                read.state = read.state.afterGetOrClaim(EntryReply.UNAVAILABLE, EntryReply.UNAVAILABLE);
+            if (read.isAt(ReadState.Step.AWAIT_OTHER_LOAD) && !read.mayWait()) {
+                read.state = read.state.bypassRedis();
             }
-            if (read.isHeld() || read.state.nextStep() == ReadState.Step.LOAD_UNCACHED) {
-                loads.loadCount.increment();
-                read.loadStartNanos = timeAndRandom.nanoClock().getAsLong();
-                read.primaryChangeCount = loads.connectionChecks.primaryChangeCount();
-                LoadVerifier verifier = keyspace.verifier();
-                read.statements = verifier == null || !read.isHeld() ? null : verifier.newLog();
-                return LookupResult.missing(read, keyspace.codec(spec));
+            if (read.needsLoad()) {
+                read.beginCallersLoad();
+                return new Miss<>(read, keyspace.codec(spec));
             }
-            if (read.state.nextStep() == ReadState.Step.AWAIT_OTHER_LOAD) {
-                read.awaitOtherLoad(false);
+            if (read.isAt(ReadState.Step.AWAIT_OTHER_LOAD)) {
+                read.awaitOtherLoad(/* usesLoader= */ false);
             }
         }
     }
@@ -449,13 +461,9 @@ public final class ReadExecutor<K, V> {
         read.tokens.fetchPredicted();
         ReadState peeked = ReadOnlyLookup.peek(read.state, read.valueKey, read.generationKey, unresponsiveShards::read);
         if (peeked != null) {
-            read.state = !read.tokens.areAvailable()
-                    ? read.state.afterGetOrClaim(EntryReply.UNAVAILABLE, EntryReply.UNAVAILABLE)
-                    : peeked;
+            read.state = read.tokens.areAvailable() ? peeked : read.state.bypassRedis();
         }
-        return tryCompleteAsHit(read)
-                ? LookupResult.found(read.value)
-                : LookupResult.missing(null, keyspace.codec(spec));
+        return tryCompleteAsHit(read) ? new Hit<>(read.value) : new Miss<>(null, keyspace.codec(spec));
     }
 
     private void runToCompletion(List<Read> reads) {
@@ -467,15 +475,15 @@ public final class ReadExecutor<K, V> {
             checkLocks(pending);
             loadMissing(pending);
             for (Read read : pending) {
-                if (read.state.nextStep() == ReadState.Step.AWAIT_OTHER_LOAD) {
-                    read.awaitOtherLoad(true);
+                if (read.isAt(ReadState.Step.AWAIT_OTHER_LOAD)) {
+                    read.awaitOtherLoad(/* usesLoader= */ true);
                 }
             }
         }
     }
 
     private boolean tryCompleteAsHit(Read read) {
-        if (read.state.nextStep() != ReadState.Step.HIT) {
+        if (!read.isAt(ReadState.Step.HIT)) {
             return read.tryCompleteAsStale();
         }
         String payload = String.valueOf(read.state.payload());
@@ -484,8 +492,7 @@ public final class ReadExecutor<K, V> {
             read.state = read.state.rejectHit();
             return false;
         }
-        // Long.MAX_VALUE means that the read ran no load.
-        costMonitor.recordRead(read.valueKey, read.startNanos, read.missed, Long.MAX_VALUE);
+        costMonitor.recordRead(read.valueKey, read.startNanos, read.missed, BypassTracker.NO_LOAD);
         hits.increment();
         hitListener.onHit(stored, read.key, payload);
         return true;
@@ -514,10 +521,7 @@ public final class ReadExecutor<K, V> {
     }
 
     private void loadMissing(List<Read> pending) {
-        List<Read> missing = pending.stream()
-                .filter(read -> read.state.nextStep() == ReadState.Step.LOAD
-                        || read.state.nextStep() == ReadState.Step.LOAD_UNCACHED)
-                .toList();
+        List<Read> missing = pending.stream().filter(Read::needsLoad).toList();
         if (missing.isEmpty()) {
             return;
         }
@@ -526,10 +530,9 @@ public final class ReadExecutor<K, V> {
             if (missing.size() == 1) {
                 Read read = missing.get(0);
                 // A cached value must come from a load that began after the lock check.
-                LoadExecutor.LoadResult<String> load = loads.load(
-                        read.key,
-                        read.isHeld() ? timeAndRandom.nanoClock().getAsLong() : read.startNanos,
-                        read.keyspace.verifier());
+                long startedAfterNanos = read.isHeld() ? nowNanos() : read.startNanos;
+                LoadExecutor.LoadResult<String> load =
+                        loads.load(read.key, startedAfterNanos, read.keyspace.verifier());
                 read.onLoaded(load.payload(), load);
             } else {
                 Set<K> keys = new LinkedHashSet<>();
@@ -549,5 +552,9 @@ public final class ReadExecutor<K, V> {
             }
         }
         pending.removeAll(Set.copyOf(missing));
+    }
+
+    private long nowNanos() {
+        return timeAndRandom.nanoClock().getAsLong();
     }
 }

@@ -21,6 +21,7 @@ import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
@@ -73,10 +74,10 @@ public final class Refreshes<K, V> {
 
     /** Threads for all caches of a database. They end when they have had nothing to do for a while. */
     public static ThreadPoolExecutor newExecutor() {
+        ThreadFactory threads =
+                Thread.ofPlatform().name("lockstep-refresh").daemon().factory();
         ThreadPoolExecutor executor = new ThreadPoolExecutor(
-                THREADS, THREADS, 10, TimeUnit.SECONDS, new ArrayBlockingQueue<>(MAX_QUEUED), task -> {
-                    return Thread.ofPlatform().name("lockstep-refresh").daemon().unstarted(task);
-                });
+                THREADS, THREADS, 10, TimeUnit.SECONDS, new ArrayBlockingQueue<>(MAX_QUEUED), threads);
         executor.allowCoreThreadTimeOut(true);
         return executor;
     }
@@ -125,8 +126,7 @@ public final class Refreshes<K, V> {
         ExpiringPayload expiring =
                 ExpiringPayload.of(Payload.withFingerprint(loaded.payload(), fingerprint, value), spec, timeAndRandom);
         readState = readState.afterLoad(expiring.payload());
-        new EntryWriter(entries)
-                .store(keyspace, valueKey, readState, expiring.ttlMillis())
+        entries.store(keyspace, valueKey, readState, expiring.ttlMillis())
                 .toCompletableFuture()
                 .join();
         refreshCount.increment();

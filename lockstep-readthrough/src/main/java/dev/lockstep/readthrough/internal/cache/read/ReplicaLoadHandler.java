@@ -27,6 +27,12 @@ public final class ReplicaLoadHandler {
     private static final long INITIAL_SEARCH_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final long MAX_SEARCH_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(3);
 
+    private enum Mode {
+        UNDECIDED,
+        REPLICA,
+        PRIMARY_FOUND
+    }
+
     private final String cacheName;
     private final boolean neverOlder;
     /** The user's setting: true allows replicas, false forbids them, and null means that the user has not chosen. */
@@ -37,13 +43,11 @@ public final class ReplicaLoadHandler {
     private final Warnings warnings = new Warnings();
     public final LongAdder replicaLoadCount = new LongAdder();
 
-    private volatile boolean sawPrimary;
+    /** Changes only under the lock, and only to a later constant. */
+    private volatile Mode mode = Mode.UNDECIDED;
 
-    /**
-     * The time between searches for a primary, which also encodes the mode: 0 outside replica mode, and positive in replica mode. Searching
-     * ends once it exceeds the maximum.
-     */
-    private volatile long searchIntervalNanos;
+    /** In replica mode, the time between searches for a primary. Searching ends once it exceeds the maximum. */
+    private long searchIntervalNanos = INITIAL_SEARCH_INTERVAL_NANOS;
 
     private long lastSearchNanos;
 
@@ -62,14 +66,11 @@ public final class ReplicaLoadHandler {
     }
 
     /**
-     * Returns which pooled connections a load discards before it runs. {@code NO_REPLICA} searches for the primary, by discarding
-     * connections to all other servers. {@code NO_FORMER_PRIMARY} accepts replicas, and discards only connections to demoted primaries.
-     *
-     * <p>Replicas are accepted if the user allows them, and in replica mode between searches. If a search is due, this call assigns it to
-     * the caller and schedules the next one.
+     * Returns which pooled connections a load discards before it runs. Replicas are accepted if the user allows them, and in replica mode
+     * between searches. If a search is due, this call assigns it to the caller and schedules the next one.
      */
     PrimarySearch.Goal searchGoal() {
-        return Boolean.TRUE.equals(replicasAllowed) || (searchIntervalNanos > 0 && !tryStartSearch())
+        return Boolean.TRUE.equals(replicasAllowed) || (mode == Mode.REPLICA && !tryStartSearch())
                 ? PrimarySearch.Goal.NO_FORMER_PRIMARY
                 : PrimarySearch.Goal.NO_REPLICA;
     }
@@ -87,16 +88,15 @@ public final class ReplicaLoadHandler {
 
     /** Records a connection to the primary. */
     void onPrimaryFound() {
-        if (!sawPrimary && leaveReplicaMode()) {
+        if (mode != Mode.PRIMARY_FOUND && leaveReplicaMode()) {
             clearCache.run();
         }
     }
 
     /** Ends replica mode permanently, and returns whether it was active. */
     private synchronized boolean leaveReplicaMode() {
-        boolean wasReplicaMode = searchIntervalNanos > 0;
-        sawPrimary = true;
-        searchIntervalNanos = 0;
+        boolean wasReplicaMode = mode == Mode.REPLICA;
+        mode = Mode.PRIMARY_FOUND;
         return wasReplicaMode;
     }
 
@@ -137,11 +137,11 @@ public final class ReplicaLoadHandler {
 
     /** Enters replica mode unless a primary has been seen. Returns whether the mode is now active. */
     private synchronized boolean tryEnterReplicaMode() {
-        if (!sawPrimary && searchIntervalNanos == 0) {
-            searchIntervalNanos = INITIAL_SEARCH_INTERVAL_NANOS;
+        if (mode == Mode.UNDECIDED) {
+            mode = Mode.REPLICA;
             lastSearchNanos = nanoClock.getAsLong();
         }
-        return !sawPrimary;
+        return mode == Mode.REPLICA;
     }
 
     /** Records that a caller gets an answer that is not the primary's, and is not cached. */

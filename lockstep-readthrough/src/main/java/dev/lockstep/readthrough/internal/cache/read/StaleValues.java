@@ -11,6 +11,7 @@ import dev.lockstep.readthrough.internal.cache.protocol.GateState;
 import dev.lockstep.readthrough.internal.cache.protocol.GateState.SlotEpoch;
 import dev.lockstep.readthrough.internal.cache.protocol.ReadState;
 import dev.lockstep.readthrough.internal.cache.protocol.StaleIfError;
+import dev.lockstep.readthrough.internal.cache.read.LookupResult.Hit;
 import dev.lockstep.readthrough.internal.cache.store.Keyspace;
 import dev.lockstep.readthrough.internal.cache.store.ParentToken;
 import dev.lockstep.readthrough.internal.cache.store.RedisKey;
@@ -60,7 +61,7 @@ public final class StaleValues<V> {
     /**
      * Sends the commands for a key. The supplier waits for their replies, and gives null if there is no outage or no valid value.
      */
-    Supplier<@Nullable LookupResult<V>> lookUp(Keyspace keyspace, KeyText keyText) {
+    Supplier<@Nullable Hit<V>> lookUp(Keyspace keyspace, KeyText keyText) {
         GateSnapshot last = outages.snapshotDuringOutage(policy);
         if (last == null) {
             return () -> null;
@@ -81,13 +82,12 @@ public final class StaleValues<V> {
         return () -> {
             String found = payload.join();
             Keyspace stored = found == null ? null : keyspace.forStoredPayload(found);
-            return found == null || stored == null
-                    ? null
-                    : decode(
-                            stored,
-                            found,
-                            (stored == keyspace ? fingerprint : fingerprintOf(stored, keyText, last)).join(),
-                            last);
+            if (found == null || stored == null) {
+                return null;
+            }
+            // The stored value may name other tokens than were predicted.
+            String expected = (stored == keyspace ? fingerprint : fingerprintOf(stored, keyText, last)).join();
+            return expected == null ? null : decode(stored, found, expected, last);
         };
     }
 
@@ -114,11 +114,7 @@ public final class StaleValues<V> {
                 .toCompletableFuture();
     }
 
-    private @Nullable LookupResult<V> decode(
-            Keyspace keyspace, String payload, @Nullable String fingerprint, GateSnapshot last) {
-        if (fingerprint == null) {
-            return null;
-        }
+    private @Nullable Hit<V> decode(Keyspace keyspace, String payload, String fingerprint, GateSnapshot last) {
         V value;
         try {
             value = Payload.decodeVerified(payload, fingerprint, keyspace.codec(spec));
@@ -132,6 +128,6 @@ public final class StaleValues<V> {
                     keyspace,
                     TimeUnit.NANOSECONDS.toSeconds(policy.limitNanos()));
         }
-        return LookupResult.found(value);
+        return new Hit<>(value);
     }
 }

@@ -73,8 +73,7 @@ public final class UnresponsiveShards {
         });
     }
 
-    /** A failed command has no replication ID. */
     private boolean isTimeout(EntryReply reply, long sentAtNanos) {
-        return reply.replicationId().isEmpty() && nanoClock.getAsLong() - sentAtNanos > MIN_TIMEOUT_NANOS;
+        return !reply.isUsable() && nanoClock.getAsLong() - sentAtNanos > MIN_TIMEOUT_NANOS;
     }
 }

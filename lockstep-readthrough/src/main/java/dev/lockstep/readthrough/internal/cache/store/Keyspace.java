@@ -54,10 +54,6 @@ public final class Keyspace {
     /** Filled lazily, and shared by the keyspaces of a namespace. A race is harmless, since the elements are immutable. */
     private final @Nullable RedisKey[] generationKeys;
 
-    public Keyspace(String cacheName) {
-        this(cacheName, cacheName, GenerationPolicy.LONG_LIVED);
-    }
-
     public Keyspace(String cacheName, String namespace, GenerationPolicy generationPolicy) {
         this(
                 cacheName,
@@ -135,31 +131,13 @@ public final class Keyspace {
 
     /** The same keys and tokens, for an entry without a label whose load is verified. */
     public Keyspace withVerifier(LoadVerifier verifier) {
-        return new Keyspace(
-                cacheName,
-                namespace,
-                generationPolicy,
-                variantFingerprint,
-                parents,
-                parentTokens,
-                codec,
-                new Labeling(null, verifier),
-                generationKeys);
+        return withSameKeys(generationPolicy, parentTokens, codec, new Labeling(null, verifier));
     }
 
     private Keyspace withTokens(List<ParentToken> tokens, GenerationPolicy policy, @Nullable Labeling newLabeling) {
         List<ParentToken> allTokens = tokensOf(parents, parent -> policy);
         allTokens.addAll(tokens);
-        return new Keyspace(
-                cacheName,
-                namespace,
-                policy,
-                variantFingerprint,
-                parents,
-                allTokens,
-                codec,
-                newLabeling,
-                generationKeys);
+        return withSameKeys(policy, allTokens, codec, newLabeling);
     }
 
     private static List<ParentToken> tokensOf(List<Keyspace> parents, Function<Keyspace, GenerationPolicy> policy) {
@@ -170,16 +148,16 @@ public final class Keyspace {
     }
 
     public Keyspace withCodec(ValueCodec<?> other) {
+        return withSameKeys(generationPolicy, parentTokens, other, labeling);
+    }
+
+    private Keyspace withSameKeys(
+            GenerationPolicy policy,
+            List<ParentToken> tokens,
+            @Nullable ValueCodec<?> codec,
+            @Nullable Labeling labeling) {
         return new Keyspace(
-                cacheName,
-                namespace,
-                generationPolicy,
-                variantFingerprint,
-                parents,
-                parentTokens,
-                other,
-                labeling,
-                generationKeys);
+                cacheName, namespace, policy, variantFingerprint, parents, tokens, codec, labeling, generationKeys);
     }
 
     /** Null unless loads are verified. */
@@ -208,7 +186,8 @@ public final class Keyspace {
 
     /** The fingerprint of a key's entry, up to its parent tokens. */
     public String fingerprintOf(KeyText key) {
-        if (parentTokens.size() == parents.size()) {
+        boolean hasFollowerTokens = parentTokens.size() != parents.size();
+        if (!hasFollowerTokens) {
             return key.fingerprint();
         }
         // Readers without parents ignore the tokens in a value, so the F hides a value with a follower's tokens from
@@ -265,10 +244,8 @@ public final class Keyspace {
         if (generationKey == null) {
             RedisKey redisKey = RedisKey.of(STATE_PREFIX + prefix + ":" + index);
             // The lock name omits the index, so that all generation keys share one lock.
-            generationKey = new RedisKey(
-                    redisKey.key(),
-                    redisKey.slot(),
-                    redisKey.key().substring(0, redisKey.key().lastIndexOf(':')));
+            String lockName = redisKey.key().substring(0, redisKey.key().lastIndexOf(':'));
+            generationKey = new RedisKey(redisKey.key(), redisKey.slot(), lockName);
             generationKeys[index] = generationKey;
         }
         return generationKey;

@@ -3,9 +3,11 @@ package dev.lockstep.readthrough.internal.cache.store;
 import dev.lockstep.client.Testimony;
 import dev.lockstep.client.View;
 import dev.lockstep.client.Witness;
+import dev.lockstep.readthrough.internal.cache.format.EntryFormat;
 import dev.lockstep.readthrough.internal.cache.protocol.EntryReply;
 import dev.lockstep.readthrough.internal.cache.protocol.GateSnapshot;
 import dev.lockstep.readthrough.internal.cache.protocol.OpenGate;
+import dev.lockstep.readthrough.internal.cache.protocol.ReadState;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.CommandOutput;
@@ -124,15 +126,34 @@ public final class RedisEntries {
 
     /** Sets a key if it is missing. Returns the entry that is there afterwards. */
     public CompletionStage<EntryReply> getOrCreate(String key, String text, long ttlMillis) {
-        return getOrClaim(key, text, ttlMillis)
-                .thenApply(
-                        reply -> reply.text() == null && !reply.replicationId().isEmpty()
-                                ? new EntryReply(text, reply.replicationId())
-                                : reply);
+        return getOrClaim(key, text, ttlMillis).thenApply(reply -> {
+            boolean wasCreated = reply.isUsable() && reply.text() == null;
+            return wasCreated ? new EntryReply(text, reply.replicationId()) : reply;
+        });
+    }
+
+    /**
+     * Stores a loaded value in place of the claim or the marked value of its load. Stores nothing if a writer has deleted the key since.
+     *
+     * @param state the read's state after its load
+     * @param ttlMillis 0 to only remove what the load has put at the key
+     */
+    public CompletionStage<?> store(Keyspace keyspace, RedisKey valueKey, ReadState state, long ttlMillis) {
+        String expected = String.valueOf(state.expectedEntry());
+        if (ttlMillis <= 0) {
+            return compareAndDelete(valueKey.key(), expected);
+        }
+        extendRowTokens(keyspace, ttlMillis);
+        CompletionStage<EntryReply> stored = compareAndSet(valueKey.key(), expected, state.newEntry(), ttlMillis);
+        return stored.thenAccept(reply -> {
+            if (!reply.isUsable()) {
+                compareAndDelete(valueKey.key(), expected);
+            }
+        });
     }
 
     /** Makes the row tokens of a value that is being stored live at least as long as it does. */
-    public void extendRowTokens(Keyspace keyspace, long ttlMillis) {
+    private void extendRowTokens(Keyspace keyspace, long ttlMillis) {
         for (ParentToken token : keyspace.parentTokens()) {
             if (token.isPerRow()) {
                 eval(new IntegerOutput<>(CODEC), EXTEND_TTL_SCRIPT, token.key().key(), List.of("" + ttlMillis));
@@ -140,19 +161,13 @@ public final class RedisEntries {
         }
     }
 
-    /**
-     * Falls back to a plain read if the server rejects writes, for example when it is full: it then rejects the claim even if the key has a
-     * value. Cached values start with {@code V}, and tokens with {@code N}.
-     */
+    /** Falls back to a plain read if the server rejects writes, as when it is full: it then rejects the claim even if the key has a value. */
     private CompletionStage<EntryReply> orStoredValue(
             String key, @Nullable Testimony<String> reply, @Nullable Throwable failure) {
         EntryReply entryReply = toEntryReply(reply, failure);
         if (failure instanceof RedisCommandExecutionException
                 && String.valueOf(failure.getMessage()).matches("(?s)(OOM|MISCONF|NOREPLICAS) .*")) {
-            return get(key).thenApply(stored -> stored.text() != null
-                            && (stored.text().startsWith("V") || stored.text().startsWith("N"))
-                    ? stored
-                    : entryReply);
+            return get(key).thenApply(stored -> EntryFormat.isValueOrGeneration(stored.text()) ? stored : entryReply);
         }
         return CompletableFuture.completedFuture(entryReply);
     }

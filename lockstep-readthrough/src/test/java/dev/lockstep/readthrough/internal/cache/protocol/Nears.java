@@ -45,7 +45,7 @@ record Nears(Scope scope, Writers writers) {
     }
 
     private void show(World world, GateState gate, Steps<World> steps) {
-        ReadState reading = ReadState.start(gate, KEY, CACHE, "Z");
+        ReadState reading = ReadState.start(gate, KEY, CACHE, "Z", GenerationPolicy.LONG_LIVED);
         if (reading.nextStep() != ReadState.Step.GET_OR_CLAIM) {
             return;
         }

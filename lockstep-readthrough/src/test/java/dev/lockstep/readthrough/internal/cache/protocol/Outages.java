@@ -121,7 +121,7 @@ final class Outages implements Exploration.Model<Outages.State> {
 
     private void staleRead(State state, GateState lastGate, Steps<State> steps) {
         World world = state.world;
-        ReadState start = ReadState.start(lastGate, KEY, CACHE, "Z");
+        ReadState start = ReadState.start(lastGate, KEY, CACHE, "Z", GenerationPolicy.LONG_LIVED);
         for (Place place : Place.of(world, KEY)) {
             EntryReply key = reply(place.in(world), KEY, start.keyEpoch());
             String payload = ReadState.payloadIfHit(

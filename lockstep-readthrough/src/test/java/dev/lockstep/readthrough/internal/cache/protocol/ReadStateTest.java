@@ -11,7 +11,7 @@ class ReadStateTest {
     private static final GateState GATE = GateText.parse("0:n1:aa 100:n2:bb");
     private static final EntryReply NAME = new EntryReply("Nn2:blue", "bb");
 
-    private final ReadState begun = ReadState.start(GATE, 5, 105, "x");
+    private final ReadState begun = ReadState.start(GATE, 5, 105, "x", GenerationPolicy.LONG_LIVED);
 
     private static EntryReply atKey(String text) {
         return new EntryReply(text, "aa");
@@ -112,7 +112,7 @@ class ReadStateTest {
                         .nextStep())
                 .as("another history")
                 .isEqualTo(Step.LOAD_UNCACHED);
-        assertThat(ReadState.start(GateState.INITIAL, 5, 105, "x").nextStep())
+        assertThat(ReadState.start(GateState.INITIAL, 5, 105, "x", GenerationPolicy.LONG_LIVED).nextStep())
                 .as("a closed gate")
                 .isEqualTo(Step.LOAD_UNCACHED);
     }

@@ -37,7 +37,7 @@ record Readers(Scope scope) {
                 scope.has(Trouble.SLOW_COMMANDS) || scope.has(Trouble.CLEARING) || scope.has(Mistake.ASKS_BEFORE_CLAIM);
         String id = world.unusedLetter();
         for (GateState gate : new LinkedHashSet<>(world.gates())) {
-            ReadState reading = ReadState.start(gate, KEY, CACHE, id);
+            ReadState reading = ReadState.start(gate, KEY, CACHE, id, GenerationPolicy.LONG_LIVED);
             if (reading.nextStep() != ReadState.Step.GET_OR_CLAIM) {
                 continue;
             }

@@ -3,6 +3,7 @@ package dev.lockstep.readthrough.internal.cache.store;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.lockstep.readthrough.internal.cache.protocol.GenerationPolicy;
 import io.lettuce.core.cluster.SlotHash;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -16,7 +17,7 @@ class KeyspaceTest {
 
     private record Place(String shop, int shelf) {}
 
-    private final Keyspace cells = new Keyspace("prices");
+    private final Keyspace cells = new Keyspace("prices", "prices", GenerationPolicy.LONG_LIVED);
 
     @Test
     void keysReadAsPeopleWouldWriteThem() {
@@ -49,6 +50,7 @@ class KeyspaceTest {
                 .hasSize(16);
         assertThat(cells.generationKeys().stream().map(RedisKey::lockId).distinct())
                 .hasSize(1);
-        assertThat(new Keyspace("other").generationKeys()).doesNotContainAnyElementsOf(cells.generationKeys());
+        assertThat(new Keyspace("other", "other", GenerationPolicy.LONG_LIVED).generationKeys())
+                .doesNotContainAnyElementsOf(cells.generationKeys());
     }
 }
