@@ -18,15 +18,10 @@ import org.springframework.data.redis.cache.RedisCache;
 import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.util.ClassUtils;
 
-/**
- * Extends the caches of one Redis cache manager: replaces each by the kind that the properties configure. That is a database cache ({@code
- * lockstep.cache.*}), or an <em>ordinary</em> {@link LockstepCache}, which tolerates outages and may have an in-process near cache ({@code
- * lockstep.near-cache.*}).
- */
+/** Extends the caches of one Redis cache manager: replaces each by the ordinary or database cache that the properties configure. */
 final class CacheExtender {
 
     final String managerName;
-    /** Calls the manager's non-public methods. */
     final CacheManagerAccessor accessor;
     /** What the caches of the manager's writer share, such as the connection factory and the outage tracker. */
     final LockstepCache.Context context;
@@ -43,10 +38,6 @@ final class CacheExtender {
     /** Whether the manager overrides {@code getCache}, for example to append a tenant. */
     final boolean hasComputedNames;
 
-    /**
-     * The configured cache patterns, and the warnings for the user. A <em>limitation</em> says that a property has no effect on a cache; a
-     * <em>caveat</em>, that it may do less than expected.
-     */
     private final CacheFeatures features;
 
     /** @throws IllegalStateException if the manager cannot be extended; the message says why */
@@ -70,16 +61,10 @@ final class CacheExtender {
 
     /** Whether the cache of this name should be extended. */
     boolean covers(String name) {
-        // The second argument of match() says whether to ignore a suffix such as #30m.
-        return coversAll()
-                || features.databaseNames.match(name, /* ignoreOptions= */ true) != null
-                || features.nearNames.match(name, /* ignoreOptions= */ true) != null;
+        return coversAll() || features.databaseNames.covers(name) || features.nearNames.covers(name);
     }
 
-    /**
-     * Returns the replacement for a cache. Returns the cache itself if no property applies, if it is already extended, or if it cannot be
-     * extended. A {@code RedisCacheAdapter} is a database cache presented as a {@code RedisCache}.
-     */
+    /** Returns the replacement for a cache; the cache itself if no property applies, or if it is already extended or cannot be. */
     RedisCache extend(RedisCache cache, boolean isTransactionAware) {
         String name = cache.getName();
         String databasePattern = matchOrWarn(CacheFeatures.DATABASE_PREFIX, features.databaseNames, name);
@@ -95,14 +80,10 @@ final class CacheExtender {
                     ? createOrdinaryCache(cache, nearPattern)
                     : createDatabaseCache(cache, databasePattern, nearPattern, isTransactionAware);
         } catch (IllegalStateException e) {
-            features.addLimitation(
-                    propertyOf(databasePattern, nearPattern),
-                    name,
-                    e.getMessage()
-                            + (needsSynchronousWrites
-                                    ? ". Since reads go to replicas, also configure the cache's RedisCacheWriter with"
-                                            + " immediateWrites()"
-                                    : ""));
+            String advice = needsSynchronousWrites
+                    ? ". Since reads go to replicas, also configure the cache's RedisCacheWriter with immediateWrites()"
+                    : "";
+            features.addLimitation(propertyOf(databasePattern, nearPattern), name, e.getMessage() + advice);
             return cache;
         }
     }
@@ -169,11 +150,7 @@ final class CacheExtender {
         return isAutoConfigured || writer == accessor.writer() ? context : features.contextOf(writer);
     }
 
-    /**
-     * Creates an outage-tolerant cache that uses Spring's own entry format.
-     *
-     * @param nearPattern the configured near-cache pattern; null for no near cache
-     */
+    /** @param nearPattern the configured near-cache pattern; null for no near cache */
     private LockstepCache createOrdinaryCache(RedisCache cache, @Nullable String nearPattern) {
         LockstepCache.Context cacheContext = contextOf(cache);
         String property = propertyOf(null, nearPattern);
@@ -242,10 +219,7 @@ final class CacheExtender {
         }
     }
 
-    /**
-     * Collects what a database cache needs to replace this cache. That includes two ordinary caches: one that serves reads during a
-     * migration, and one without a near cache that evicts entries in Spring's format.
-     */
+    /** Collects what a database cache needs to replace this cache. */
     private CacheDefinition define(RedisCache cache, @Nullable String nearPattern, boolean isTransactionAware) {
         LockstepCache.Context cacheContext = contextOf(cache);
         boolean isCustom = WriterParts.isCustom(cacheContext.writer());

@@ -39,12 +39,7 @@ final class CacheFeatures implements AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(CacheFeatures.class);
 
-    /**
-     * What all caches of one connection factory share.
-     *
-     * @param outages lets the caches bypass unreachable shards
-     * @param loads coalesces concurrent loads of a key, across threads and processes
-     */
+    /** What all caches of one connection factory share. */
     private record FactoryState(OutageTracker outages, SharedLoads loads) {}
 
     /**
@@ -97,18 +92,7 @@ final class CacheFeatures implements AutoCloseable {
                                     + " 'Lockstep configuration' in the startup log"
                             : "Use a LettuceConnectionFactory that is declared as a Spring bean"));
         }
-        FactoryState state = stateByFactory.computeIfAbsent(
-                factory,
-                any -> new FactoryState(
-                        new OutageTracker(
-                                factory,
-                                readTimeout(factory),
-                                properties.caching().deferEvictions()),
-                        new SharedLoads(new LoadClaims(
-                                factory.lockstep(),
-                                withReadTimeout(factory.lockstep().primary(), factory),
-                                UUID.randomUUID(),
-                                System::nanoTime))));
+        FactoryState state = stateByFactory.computeIfAbsent(factory, this::createState);
         return new LockstepCache.Context(
                 factory,
                 parts.writer(),
@@ -118,6 +102,14 @@ final class CacheFeatures implements AutoCloseable {
                 state.loads(),
                 new EntryWrites(factory),
                 new CacheNames(properties.caching().clearWholeDatabase()));
+    }
+
+    private FactoryState createState(LockstepConnectionFactory factory) {
+        boolean defersEvictions = properties.caching().deferEvictions();
+        View<?, ?> primary = withReadTimeout(factory.lockstep().primary(), factory);
+        return new FactoryState(
+                new OutageTracker(factory, readTimeout(factory), defersEvictions),
+                new SharedLoads(new LoadClaims(factory.lockstep(), primary, UUID.randomUUID(), System::nanoTime)));
     }
 
     private View<?, ?> withReadTimeout(View<?, ?> view, LockstepConnectionFactory factory) {

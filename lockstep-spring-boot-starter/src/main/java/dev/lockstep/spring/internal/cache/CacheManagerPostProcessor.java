@@ -40,8 +40,7 @@ import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
- * Finds every {@code RedisCacheManager}, even inside a composite or a resolver, and <em>extends</em> it: a {@code CacheExtender} replaces
- * its caches with Lockstep's, which tolerate Redis outages, keep an in-process copy, or stay consistent with a database.
+ * Finds every {@code RedisCacheManager}, even inside a composite or a resolver, and extends it with a {@link CacheExtender}.
  *
  * <p>Spring Boot's own manager is replaced by a {@code LockstepCaches} manager. The application may hold direct references to its own
  * managers, so these keep their identity, and only their internal cache map is replaced.
@@ -99,10 +98,9 @@ final class CacheManagerPostProcessor
             @Override
             public Object postProcessBeforeInitialization(Object bean, String name) {
                 // Once the configuration is frozen, Spring has registered the outer processor itself.
-                if (factory.isConfigurationFrozen()) {
-                    return bean;
-                }
-                return CacheManagerPostProcessor.this.postProcessBeforeInitialization(bean, name);
+                return factory.isConfigurationFrozen()
+                        ? bean
+                        : CacheManagerPostProcessor.this.postProcessBeforeInitialization(bean, name);
             }
         });
     }
@@ -154,7 +152,7 @@ final class CacheManagerPostProcessor
             // A scoped or prototype bean has many instances, of which only the last is kept here.
             extenders.values().removeIf(other -> !other.isAutoConfigured && other.managerName.equals(name));
             extenders.computeIfAbsent(manager, any -> {
-                ExtendingCacheMap.install(extender.accessor, extender);
+                ExtendingCacheMap.install(extender);
                 return extender;
             });
         } catch (RuntimeException e) {

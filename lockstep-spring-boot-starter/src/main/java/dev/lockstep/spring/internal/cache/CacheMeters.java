@@ -8,13 +8,7 @@ import io.micrometer.core.instrument.binder.MeterBinder;
 import java.util.function.ToLongFunction;
 
 /** Publishes the cache meters that Spring Boot lacks: reads that bypassed Redis, and near-cache hits and misses. */
-final class CacheMeters implements MeterBinder {
-
-    private final CacheFeatures features;
-
-    CacheMeters(CacheFeatures features) {
-        this.features = features;
-    }
+record CacheMeters(CacheFeatures features) implements MeterBinder {
 
     @Override
     public void bindTo(MeterRegistry registry) {

@@ -78,8 +78,7 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
         return features.databaseNames.matchPattern(nearPattern, true) != null // a database cache reports its own use
                 || features.nearCaches(nearPattern).anyMatch(values -> values.misses() > 0)
                 || AnnotatedNames.cacheableNames(managers.operations()).stream()
-                        .anyMatch(
-                                name -> nearPattern.equals(features.nearNames.match(name, /* ignoreOptions= */ true)));
+                        .anyMatch(name -> features.nearNames.isBestMatch(nearPattern, name));
     }
 
     private void addCaveats(String group, CacheNames names, Map<String, Set<String>> caveats) {
@@ -89,12 +88,10 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
             if (caveat == null
                     && !CacheNames.hasWildcard(pattern)
                     && managers.inactiveReason() == null
-                    && managers.operations().keySet().stream()
-                            .anyMatch(name -> pattern.equals(names.match(name, /* ignoreOptions= */ true)))
+                    && managers.operations().keySet().stream().anyMatch(name -> names.isBestMatch(pattern, name))
                     && managers.extenderOf(pattern).hasComputedNames) {
                 caveat = "if your cache manager appends a tenant ID to cache names, configure these settings for a"
-                        + " pattern such as " + pattern
-                        + ":*";
+                        + " pattern such as " + pattern + ":*";
             }
             if (caveat != null) {
                 caveats.computeIfAbsent(pattern, key -> new LinkedHashSet<>()).add(caveat);

@@ -19,12 +19,7 @@ import org.springframework.cache.transaction.TransactionAwareCacheDecorator;
 import org.springframework.core.env.Environment;
 import org.springframework.data.redis.cache.RedisCache;
 
-/**
- * Finds cache properties that have no effect. It resolves each cache that an annotation names, and checks that it was extended as
- * configured.
- *
- * <p>A <em>limitation</em> records that a property has no effect on some cache; a <em>caveat</em>, that it may do less than expected.
- */
+/** Finds cache properties that have no effect. It resolves each cache that an annotation names, and checks that it was extended as configured. */
 record CacheVerifier(CacheManagerPostProcessor managers, Environment environment) {
 
     private record CacheReference(CacheManager manager, String name) {}
@@ -54,15 +49,11 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
         return Binder.get(environment).bind(property, String.class).isBound();
     }
 
-    /**
-     * Checks each cache name or pattern that is configured under one property prefix ({@code group}), and adds the failures to
-     * {@code ineffective}.
-     */
+    /** Checks each name or pattern under the property prefix {@code group}, and adds the failures to {@code ineffective}. */
     private void check(String group, CacheNames names, Map<String, String> ineffective) {
         boolean isDatabase = group.equals(CacheFeatures.DATABASE_PREFIX);
         for (String pattern : names.patterns()) {
             String property = CacheNames.property(group, pattern);
-            // Non-null if no cache manager at all was extended.
             String inactiveReason = managers.inactiveReason();
             if (inactiveReason != null) {
                 ineffective.put(property, inactiveReason);
@@ -112,20 +103,17 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
     }
 
     private void checkLayers(String property, String name, List<Cache> layers) {
+        CacheFeatures features = managers.features();
         for (Cache layer : layers) {
             if (layer instanceof TransactionAwareCacheDecorator) {
-                managers.features()
-                        .addCaveat(
-                                property,
-                                name,
-                                "is wrapped in a TransactionAwareCacheDecorator, which delays evictions until after"
-                                        + " the commit. Call setTransactionAware on the cache manager instead");
+                features.addCaveat(
+                        property,
+                        name,
+                        "is wrapped in a TransactionAwareCacheDecorator, which delays evictions until after"
+                                + " the commit. Call setTransactionAware on the cache manager instead");
             } else if (layer instanceof AbstractValueAdaptingCache && !(layer instanceof RedisCache)) {
-                managers.features()
-                        .addCaveat(
-                                property,
-                                name,
-                                "is wrapped in a " + layer.getClass().getName() + ", which may return stale values");
+                String type = layer.getClass().getName();
+                features.addCaveat(property, name, "is wrapped in a " + type + ", which may return stale values");
             }
         }
     }
@@ -150,7 +138,7 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
             CacheReference reference, List<Cache> layers, boolean isDatabase, CacheNames names) {
         Cache redisLayer =
                 layers.stream().filter(RedisCache.class::isInstance).findFirst().orElse(layers.get(0));
-        if (names.match(redisLayer.getName(), /* ignoreOptions= */ true) == null) {
+        if (!names.covers(redisLayer.getName())) {
             return "the cache manager renames this cache to '" + redisLayer.getName()
                     + "'. In the property, use that name or a pattern that matches it";
         }

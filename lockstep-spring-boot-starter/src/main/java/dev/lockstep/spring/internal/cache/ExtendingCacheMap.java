@@ -21,8 +21,7 @@ import org.springframework.data.redis.cache.RedisCache;
 @SuppressWarnings("serial")
 final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
 
-    /** Calls the manager's non-public methods, such as {@code getMissingCache} and {@code decorateCache}. */
-    private final CacheManagerAccessor parts;
+    private final CacheManagerAccessor accessor;
 
     private final CacheExtender extender;
     /** The caches that have already been through extension. */
@@ -38,16 +37,17 @@ final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
     /** @param cache null while it is being created */
     private record PreparedCache(String name, @Nullable Cache cache) {}
 
-    private ExtendingCacheMap(CacheManagerAccessor parts, CacheExtender extender) {
-        this.parts = parts;
+    private ExtendingCacheMap(CacheExtender extender) {
+        this.accessor = extender.accessor;
         this.extender = extender;
     }
 
     @SuppressWarnings("unchecked")
-    static void install(CacheManagerAccessor parts, CacheExtender extender) {
-        ExtendingCacheMap caches = new ExtendingCacheMap(parts, extender);
-        caches.putAll((Map<String, Cache>) Objects.requireNonNull(PrivateField.CACHE_MAP.get(parts.manager())));
-        PrivateField.CACHE_MAP.set(parts.manager(), caches);
+    static void install(CacheExtender extender) {
+        Object manager = extender.accessor.manager();
+        ExtendingCacheMap caches = new ExtendingCacheMap(extender);
+        caches.putAll((Map<String, Cache>) Objects.requireNonNull(PrivateField.CACHE_MAP.get(manager)));
+        PrivateField.CACHE_MAP.set(manager, caches);
     }
 
     @Override
@@ -72,7 +72,7 @@ final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
         missing.set(new PreparedCache(name, null));
         Cache cache = null;
         try {
-            cache = parts.missingCache(name);
+            cache = accessor.missingCache(name);
         } catch (RuntimeException e) {
             // Ignored: if Spring goes on to create the cache, it gets the same exception.
         } finally {
@@ -101,12 +101,12 @@ final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
     private @Nullable Cache create(String name) {
         PreparedCache prepared = missing.get();
         missing.remove();
-        Cache cache = prepared != null && prepared.name().equals(name) ? prepared.cache() : parts.missingCache(name);
+        Cache cache = prepared != null && prepared.name().equals(name) ? prepared.cache() : accessor.missingCache(name);
         if (cache == null) {
             return null;
         }
         Cache decorated = extendAndDecorate(cache);
-        parts.addCacheName(name);
+        accessor.addCacheName(name);
         return decorated;
     }
 
@@ -118,23 +118,23 @@ final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
         if (targetOf(stored) instanceof RedisCache || !extender.covers(stored.getName())) {
             return extendTarget(stored);
         }
-        Cache undecorated = parts.loadCaches().stream()
+        Cache undecorated = accessor.loadCaches().stream()
                 .filter(cache -> cache.getName().equals(name))
                 .findFirst()
-                .orElseGet(() -> parts.missingCache(name));
+                .orElseGet(() -> accessor.missingCache(name));
         return undecorated == null ? stored : extendAndDecorate(undecorated);
     }
 
     private Cache extendAndDecorate(Cache cache) {
-        boolean isTransactionAware = parts.manager().isTransactionAware();
+        boolean isTransactionAware = accessor.manager().isTransactionAware();
         Cache extended = cache instanceof RedisCache redis ? extender.extend(redis, isTransactionAware) : cache;
         // A RedisCacheAdapter wraps a database cache. It needs its evictions before the commit, so it must not be made
         // transaction-aware.
-        parts.manager().setTransactionAware(isTransactionAware && !(extended instanceof RedisCacheAdapter));
+        accessor.manager().setTransactionAware(isTransactionAware && !(extended instanceof RedisCacheAdapter));
         try {
-            return extendTarget(parts.decorate(extended)); // a decorator may have built another RedisCache
+            return extendTarget(accessor.decorate(extended)); // a decorator may have built another RedisCache
         } finally {
-            parts.manager().setTransactionAware(isTransactionAware);
+            accessor.manager().setTransactionAware(isTransactionAware);
         }
     }
 

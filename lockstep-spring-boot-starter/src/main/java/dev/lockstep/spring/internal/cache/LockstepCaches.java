@@ -14,10 +14,7 @@ import org.springframework.cache.Cache;
 import org.springframework.data.redis.cache.RedisCache;
 import org.springframework.data.redis.cache.RedisCacheManager;
 
-/**
- * The replacement for Spring Boot's cache manager. Its {@link CacheExtender} replaces each of Spring's caches by an outage-tolerant cache,
- * or by a database cache. It also returns the caches of {@link NamedCaches} beans.
- */
+/** The replacement for Spring Boot's cache manager. It extends each of Spring's caches, and also returns those of {@link NamedCaches} beans. */
 final class LockstepCaches extends RedisCacheManager {
 
     private final CacheExtender extender;

@@ -7,6 +7,8 @@
  *       which keeps values in the JVM. See {@code ordinary}.
  *   <li>A <em>database cache</em> is kept consistent with a database. See the feature {@code database}.
  * </ul>
+ *
+ * <p>A <em>limitation</em> tells the user that a property has no effect on a cache; a <em>caveat</em>, that it may do less than expected.
  */
 @NullMarked
 package dev.lockstep.spring.internal.cache;

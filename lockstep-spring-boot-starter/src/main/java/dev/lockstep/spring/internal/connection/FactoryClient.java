@@ -4,6 +4,7 @@ import dev.lockstep.client.Lockstep;
 import dev.lockstep.client.Session;
 import dev.lockstep.client.View;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Shard;
 import io.netty.util.concurrent.FastThreadLocalThread;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -94,6 +95,16 @@ public final class FactoryClient implements AutoCloseable {
         return primaryAwaiter;
     }
 
+    KeyEventSetting keyEventSetting() {
+        return keyEventSetting;
+    }
+
+    public boolean areAllPrimariesReachable() {
+        return lockstep.topology().shards().stream()
+                .map(Shard::primary)
+                .allMatch(primary -> primary != null && primary.reachable());
+    }
+
     public boolean readsFromReplicas() {
         return views.readFromReplicas();
     }
@@ -142,6 +153,11 @@ public final class FactoryClient implements AutoCloseable {
         keyCommandListener = listener;
     }
 
+    @Nullable
+    KeyCommandListener keyCommandListener() {
+        return keyCommandListener;
+    }
+
     /** As with Lettuce, connecting does not use up the timeout of the first call, which may be short. */
     public void awaitInitialConnection() {
         if (TimeoutOverride.current() == null && !isEventLoop()) {
@@ -149,7 +165,7 @@ public final class FactoryClient implements AutoCloseable {
         }
     }
 
-    static boolean isEventLoop() {
+    public static boolean isEventLoop() {
         return Thread.currentThread() instanceof FastThreadLocalThread || Schedulers.isInNonBlockingThread();
     }
 
@@ -160,15 +176,7 @@ public final class FactoryClient implements AutoCloseable {
         Duration retryTime = TimeoutOverride.current() == null ? noReplicasWait : Duration.ZERO;
         ConnectionSelector selector = new ConnectionSelector(
                 connections, original.getShareNativeConnection(), transactionLimit, lockstep::isCluster, retryTime);
-        return new LockstepConnection(
-                selector,
-                provider,
-                database,
-                primaryAwaiter,
-                keyEventSetting,
-                lockstep::isCluster,
-                mayBeCluster() ? this::newClusterConnection : null,
-                keyCommandListener);
+        return new LockstepConnection(this, selector, provider, database);
     }
 
     /** A connection to the nodes of a cluster, outside Lockstep. */

@@ -8,9 +8,7 @@ import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.springframework.dao.DataAccessException;
 import org.springframework.dao.InvalidDataAccessApiUsageException;
@@ -43,17 +41,9 @@ public final class LockstepConnection extends LettuceConnection {
 
     private static final long WATCH_RETRY_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
-    /**
-     * Chooses the underlying connection for each command. During a transaction that is an exclusive connection, which no other caller uses.
-     */
+    private final FactoryClient client;
     private final ConnectionSelector selector;
-
     private final LettuceConnectionProvider pubSubProvider;
-    private final PrimaryAwaiter primaryAwaiter;
-    /** Intercepts CONFIG commands for {@code notify-keyspace-events}, to keep that setting across failovers. */
-    private final KeyEventSetting keyEventSetting;
-
-    private final BooleanSupplier isCluster;
     /** Emulates commands such as RENAME when their keys are in different cluster slots; null if this is not a cluster. */
     private final @Nullable CrossSlotFallback crossSlotFallback;
     /** Observes key commands, so that caches notice when the application deletes their keys directly; may be null. */
@@ -61,27 +51,14 @@ public final class LockstepConnection extends LettuceConnection {
 
     private @Nullable DeferredSubscription deferredSubscription;
 
-    /**
-     * @param isCluster whether this is known to be a Redis Cluster
-     * @param cluster opens Spring's own connection for cross-slot commands; null if this is known not to be a cluster
-     */
-    public LockstepConnection(
-            ConnectionSelector selector,
-            LettuceConnectionProvider pubSubProvider,
-            int database,
-            PrimaryAwaiter primaryAwaiter,
-            KeyEventSetting keyEventSetting,
-            BooleanSupplier isCluster,
-            @Nullable Supplier<RedisClusterConnection> cluster,
-            @Nullable KeyCommandListener keyCommandListener) {
+    LockstepConnection(
+            FactoryClient client, ConnectionSelector selector, LettuceConnectionProvider pubSubProvider, int database) {
         super(selector.shared(), pubSubProvider, NO_TIMEOUT_MILLIS, database);
+        this.client = client;
         this.selector = selector;
         this.pubSubProvider = pubSubProvider;
-        this.primaryAwaiter = primaryAwaiter;
-        this.keyEventSetting = keyEventSetting;
-        this.isCluster = isCluster;
-        this.keyCommandListener = keyCommandListener;
-        this.crossSlotFallback = cluster == null ? null : new CrossSlotFallback(this, cluster);
+        crossSlotFallback = client.mayBeCluster() ? new CrossSlotFallback(this, client::newClusterConnection) : null;
+        keyCommandListener = client.keyCommandListener();
     }
 
     @Override
@@ -115,7 +92,7 @@ public final class LockstepConnection extends LettuceConnection {
 
     @Override
     public void select(int database) {
-        if (!selector.maySelect() || isCluster.getAsBoolean()) {
+        if (!selector.maySelect() || client.lockstep().isCluster()) {
             super.select(database); // always throws here
         }
         if (isQueueing()) {
@@ -254,7 +231,7 @@ public final class LockstepConnection extends LettuceConnection {
             subscribeNow.run();
             return;
         }
-        boolean subscribed = primaryAwaiter.tryUnlessDown(() -> {
+        boolean subscribed = client.primaryAwaiter().tryUnlessDown(() -> {
             try {
                 subscribeNow.run();
                 return true;
@@ -269,7 +246,7 @@ public final class LockstepConnection extends LettuceConnection {
             return;
         }
         DeferredSubscription deferred =
-                new DeferredSubscription(listener, primaryAwaiter, () -> openSubscription(listener));
+                new DeferredSubscription(listener, client.primaryAwaiter(), () -> openSubscription(listener));
         deferredSubscription = deferred;
         deferred.subscribeWhenAvailable();
         subscribeLater.accept(deferred);
@@ -298,7 +275,7 @@ public final class LockstepConnection extends LettuceConnection {
 
     @Override
     public RedisServerCommands serverCommands() {
-        return keyEventSetting.wrap(super.serverCommands(), primaryAwaiter);
+        return client.keyEventSetting().wrap(super.serverCommands(), client.primaryAwaiter());
     }
 
     @Override
@@ -360,8 +337,8 @@ public final class LockstepConnection extends LettuceConnection {
      */
     @Override
     protected boolean isActive(RedisNode sentinel) {
-        try (RedisClient client = RedisClient.create("redis://" + sentinel.asString())) {
-            return client.connectSentinel().sync().ping().equals("PONG");
+        try (RedisClient plain = RedisClient.create("redis://" + sentinel.asString())) {
+            return plain.connectSentinel().sync().ping().equals("PONG");
         } catch (RedisException unreachable) {
             return false;
         }

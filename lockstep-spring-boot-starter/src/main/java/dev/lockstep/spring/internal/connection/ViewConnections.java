@@ -12,10 +12,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Lazily creates the Lettuce connections that Spring Data needs for one {@link View} (a Lockstep client with fixed read routing and
- * timeout).
- */
+/** Lazily creates the Lettuce connections that Spring Data needs for one {@link View}. */
 public final class ViewConnections {
 
     private final View<String, String> view;

@@ -29,18 +29,22 @@ final class WriterLocks {
             return null;
         }
         Object first = arguments[0] instanceof Object[] keys && keys.length == 1 ? keys[0] : arguments[0];
-        ByteBuffer key = first instanceof byte[] bytes
-                ? ByteBuffer.wrap(bytes)
-                : first instanceof ByteBuffer buffer ? buffer.slice() : null;
-        int suffixAt = key == null ? -1 : key.remaining() - SUFFIX.remaining();
-        if (key == null
-                || suffixAt < 0
-                || !key.slice(suffixAt, SUFFIX.remaining()).equals(SUFFIX)) {
+        ByteBuffer key = switch (first) {
+            case byte[] bytes -> ByteBuffer.wrap(bytes);
+            case ByteBuffer buffer -> buffer.slice();
+            case null, default -> null;
+        };
+        if (key == null || !hasSuffix(key)) {
             return null;
         }
         byte[] copy = new byte[key.remaining()];
         key.get(copy);
         return copy;
+    }
+
+    private static boolean hasSuffix(ByteBuffer key) {
+        int start = key.remaining() - SUFFIX.remaining();
+        return start >= 0 && key.slice(start, SUFFIX.remaining()).equals(SUFFIX);
     }
 
     private static boolean isRelease(Method method) {

@@ -16,19 +16,12 @@ import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.core.env.Environment;
 
-/**
- * Derives the {@link CacheSpec} of a database cache from the settings of Spring's cache of that name.
- *
- * <p>Prepare is a migration step that invalidates like never-older but serves no reads, and so has no near cache.
- */
+/** Derives the {@link CacheSpec} of a database cache from the settings of Spring's cache of that name. */
 final class CacheSpecs {
 
     private static final Duration MAX_NULL_TTL = Duration.ofMinutes(5);
 
-    /**
-     * Binds {@code lockstep.near-cache.NAME} without defaults. The default lease (how long the near cache may serve a deleted key) depends
-     * on the consistency level.
-     */
+    /** Binds {@code lockstep.near-cache.NAME} without defaults, since the default lease depends on the consistency level. */
     record Near(@Nullable Long entries, @Nullable Duration lease) {
 
         private static final long DEFAULT_ENTRIES = 10_000;
@@ -45,13 +38,9 @@ final class CacheSpecs {
 
     private CacheSpecs() {}
 
-    /**
-     * Builds the spec shared by a group: all caches that one configured name or pattern covers.
-     *
-     * @param isAutoConfigured whether the cache manager is Spring Boot's
-     */
+    /** @param isAutoConfigured whether the cache manager is Spring Boot's */
     static CacheSpec<Object> of(CacheGroup group, boolean isAutoConfigured, Environment environment) {
-        Level level = group.opener.level();
+        Level level = group.level;
         SpringCacheFormat springFormat = group.rootResolver().springFormat();
         // With a custom manager or a wildcard, each cache may have its own TTL, so the spec holds only an upper limit.
         boolean isSingleCache = isAutoConfigured && !CacheNames.hasWildcard(group.pattern);
@@ -72,6 +61,7 @@ final class CacheSpecs {
                 .orElse(Map.of());
         String match = new CacheNames(nearCaches.keySet()).matchPattern(group.pattern, !isAutoConfigured);
         Near near = match == null ? null : nearCaches.get(match);
+        // At the level prepare, this cache serves no reads.
         return near == null || level == Level.PREPARE ? spec : near.applyTo(spec, level);
     }
 

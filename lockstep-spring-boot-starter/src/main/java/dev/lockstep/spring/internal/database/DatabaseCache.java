@@ -43,14 +43,6 @@ import org.springframework.util.function.SingletonSupplier;
  * value only if it is committed data from the database's primary, and no writer has changed the key meanwhile. Any other put, such as a
  * {@code @CachePut}, becomes an eviction in the current transaction, so other callers never see uncommitted values. The thread-local {@code
  * CachedCall} of the annotated method links a put to its miss; it is "read-only" unless the method has {@code @CachePut}.
- *
- * <p>There are three consistency levels:
- *
- * <ul>
- *   <li>never-older: keys are locked and evicted before the commit, so no read returns a value older than the last commit;
- *   <li>soon-equal: keys are evicted after the commit;
- *   <li>prepare, a migration step: the <em>ordinary</em> (plain) Spring cache still serves reads, and evictions go to both caches.
- * </ul>
  */
 public final class DatabaseCache implements Cache {
 
@@ -64,14 +56,11 @@ public final class DatabaseCache implements Cache {
 
     private static final Logger log = LoggerFactory.getLogger(DatabaseCache.class);
 
-    /** The settings and state shared by all caches that one configured name or pattern covers. */
     public final CacheGroup group;
 
     private final String name;
     /** Maps Spring's keys to those of the {@code ReadThrough}. Each key prefix, which may depend on the tenant, becomes a namespace. */
     private final Supplier<KeyResolver> keyResolver;
-    /** Opens the {@code ReadThrough} lazily. {@code getOrNull()} returns null if it is not open yet and this thread must not wait. */
-    private final CacheOpener opener;
 
     /** The call paths of this process's blocking {@code sync = true} loads, by namespace and key. */
     private final Map<List<Object>, CallPath> synchronizedLoads = new ConcurrentHashMap<>();
@@ -80,7 +69,6 @@ public final class DatabaseCache implements Cache {
         this.group = group;
         name = definition.name();
         keyResolver = SingletonSupplier.of(() -> group.resolverFor(definition))::obtain;
-        opener = group.opener;
     }
 
     @Override
@@ -90,20 +78,25 @@ public final class DatabaseCache implements Cache {
 
     @Override
     public Object getNativeCache() {
-        return keyResolver.get().view(group.readThrough(), keyResolver.get().currentNamespace());
+        return resolver().view(group.readThrough(), resolver().currentNamespace());
+    }
+
+    private KeyResolver resolver() {
+        return keyResolver.get();
     }
 
     /** The ordinary cache if it serves this read, at the level prepare; else null. */
     private @Nullable Cache ordinaryCacheFor(ResolvedKey key) {
-        Cache ordinary = keyResolver.get().ordinaryCache();
-        return ordinary == null || opener.getOrNull() == null || isChangedInTransaction(key) || nestedEntry(key) != null
-                ? null
-                : ordinary;
+        Cache ordinary = resolver().ordinaryCache();
+        if (ordinary == null || group.opener.getOrNull() == null) {
+            return null;
+        }
+        return isChangedInTransaction(key) || nestedEntry(key) != null ? null : ordinary;
     }
 
     @Override
     public @Nullable ValueWrapper get(Object key) {
-        return find(keyResolver.get().resolve(key), CachedCall.current(), SyncMode.NONE);
+        return find(resolver().resolve(key), CachedCall.current(), SyncMode.NONE);
     }
 
     /** Whether the current transaction has evicted this key. It must then bypass the cache to see its own writes. */
@@ -113,12 +106,12 @@ public final class DatabaseCache implements Cache {
     }
 
     private LoadTarget target() {
-        return new LoadTarget(group, name, keyResolver.get());
+        return new LoadTarget(group, name, resolver());
     }
 
     /** Null unless another key of this database is being loaded. */
     private @Nullable NestedEntry nestedEntry(ResolvedKey key) {
-        return NestedCalls.isNested() && opener.getOrNull() != null ? NestedEntry.of(target(), key) : null;
+        return NestedCalls.isNested() && group.opener.getOrNull() != null ? NestedEntry.of(target(), key) : null;
     }
 
     /**
@@ -127,7 +120,7 @@ public final class DatabaseCache implements Cache {
      * @param call the annotated method call that runs on a miss; null if the application calls the cache directly
      */
     private @Nullable ValueWrapper find(ResolvedKey key, @Nullable CachedCall call, SyncMode sync) {
-        CacheOpener.OpenCache opened = opener.getOrNull();
+        CacheOpener.OpenCache opened = group.opener.getOrNull();
         if (opened == null) {
             return null;
         }
@@ -141,7 +134,7 @@ public final class DatabaseCache implements Cache {
         if (call != null) {
             call.awaitEvictions();
         }
-        Cache ordinary = keyResolver.get().ordinaryCache();
+        Cache ordinary = resolver().ordinaryCache();
         if (ordinary != null) {
             ValueWrapper found = ordinary.get(key.original());
             if (found == null && call != null) {
@@ -149,9 +142,7 @@ public final class DatabaseCache implements Cache {
             }
             return found;
         }
-        // Bypass the cache if the application's custom RedisCacheWriter stores values in a way that cannot be
-        // reproduced.
-        if (keyResolver.get().springFormat().isWriterOpaque()) {
+        if (resolver().springFormat().isWriterOpaque()) {
             if (group.shouldLog("writer")) {
                 log.warn(
                         "Bypassing the cache '{}' for this call: its custom RedisCacheWriter does not read the entry"
@@ -162,13 +153,14 @@ public final class DatabaseCache implements Cache {
             opened.readThrough().recordUncachedLoad();
             return null;
         }
-        ReadThrough<Object, Object> readThrough = keyResolver
-                .get()
-                .view(
-                        opened.readThrough(),
-                        key,
-                        call == null ? null : call.method(),
-                        call == null ? null : call.arguments());
+        return findInRedis(opened, key, call, sync);
+    }
+
+    private @Nullable ValueWrapper findInRedis(
+            CacheOpener.OpenCache opened, ResolvedKey key, @Nullable CachedCall call, SyncMode sync) {
+        ReadThrough<Object, Object> readThrough = call == null
+                ? resolver().view(opened.readThrough(), key, null, null)
+                : resolver().view(opened.readThrough(), key, call.method(), call.arguments());
         Object structuredKey = key.structured();
 
         // peek() reads without claiming the key (reserving the right to fill it). Use it if no cacheable put can
@@ -181,9 +173,7 @@ public final class DatabaseCache implements Cache {
             }
             return toValueWrapper(peeked);
         }
-        // A manual load spans the application's own Cache.get and Cache.put (the setting fill-on-put). Drop an earlier
-        // one for this key.
-        ManualLoad.abandon(group, key);
+        ManualLoad.abandon(group, key); // an earlier Cache.get of this key, whose put has not come
         // REQUIRES_NEW gives a fresh snapshot and JPA context only if it suspends a transaction of this database.
         boolean requiresNew =
                 call != null && call.requiresNewTransaction() && opened.source().boundConnection() != null;
@@ -205,8 +195,7 @@ public final class DatabaseCache implements Cache {
             readThrough.recordUncachedLoad();
         }
         PendingLoad load = new PendingLoad(target(), key, lookup, opened.source(), call, requiresNew);
-        // mayFill() means that this caller holds the claim. Release it if the transaction may see old or uncommitted
-        // data.
+        // Release the claim if the transaction may see old or uncommitted data.
         if (!readsLatest || (lookup.mayFill() && !load.checkTransaction())) {
             group.unstoredLoads.record(name, call == null ? null : call.method(), UnstoredLoads.Reason.TRANSACTION);
             load.abandon(); // now, so that nobody waits for it
@@ -249,14 +238,12 @@ public final class DatabaseCache implements Cache {
             throw new IllegalStateException("The value in the cache '" + name + "' is of type "
                     + value.getClass().getName() + "; expected " + type.getName());
         }
-        @SuppressWarnings("unchecked")
-        T typed = (T) value;
-        return typed;
+        return found == null ? null : unwrapped(found);
     }
 
     @Override
     public <T> @Nullable T get(Object key, Callable<T> loader) {
-        ResolvedKey resolved = keyResolver.get().resolve(key);
+        ResolvedKey resolved = resolver().resolve(key);
         Cache ordinary = ordinaryCacheFor(resolved);
         if (ordinary != null) {
             return ordinary.get(key, loader);
@@ -297,7 +284,7 @@ public final class DatabaseCache implements Cache {
 
     @Override
     public <T> CompletableFuture<T> retrieve(Object key, Supplier<CompletableFuture<T>> loader) {
-        ResolvedKey resolved = keyResolver.get().resolve(key);
+        ResolvedKey resolved = resolver().resolve(key);
         Cache ordinary = ordinaryCacheFor(resolved);
         if (ordinary != null) {
             return ordinary.retrieve(key, loader);
@@ -314,7 +301,7 @@ public final class DatabaseCache implements Cache {
                     ? loading
                     : loading.whenComplete((value, failure) -> {
                         // A load that ends without the caller's context may have read another tenant's rows.
-                        if (failure == null && keyResolver.get().stillResolvesTo(resolved)) {
+                        if (failure == null && resolver().stillResolvesTo(resolved)) {
                             load.completeAsync(value);
                         } else {
                             load.abandon();
@@ -330,7 +317,7 @@ public final class DatabaseCache implements Cache {
     public void put(Object key, @Nullable Object value) {
         CachedCall call = CachedCall.current();
         if (call != null && call.isReadOnly()) {
-            ResolvedKey resolved = keyResolver.get().resolve(key);
+            ResolvedKey resolved = resolver().resolve(key);
             Cache ordinary = ordinaryCacheFor(resolved);
             if (ordinary != null) {
                 ordinary.put(key, value);
@@ -339,7 +326,7 @@ public final class DatabaseCache implements Cache {
         } else if (call != null) {
             warnIfUsedAsStore(call);
             evict(key);
-        } else if (!tryPutNested(key, value) && !new ManualPut(group, keyResolver.get(), this).tryFill(key, value)) {
+        } else if (!tryPutNested(key, value) && !new ManualPut(group, resolver(), this).tryFill(key, value)) {
             evict(key);
         }
     }
@@ -361,8 +348,7 @@ public final class DatabaseCache implements Cache {
     }
 
     private boolean tryPutNested(Object key, @Nullable Object value) {
-        NestedEntry nested =
-                NestedCalls.isNested() ? nestedEntry(keyResolver.get().resolve(key)) : null;
+        NestedEntry nested = NestedCalls.isNested() ? nestedEntry(resolver().resolve(key)) : null;
         if (nested == null || !nested.wasMissed()) {
             return false;
         }
@@ -374,7 +360,7 @@ public final class DatabaseCache implements Cache {
     @Override
     public @Nullable ValueWrapper putIfAbsent(Object key, @Nullable Object value) {
         // A call that is not read-only keeps get() from starting a load.
-        CachedCall withoutLoad = CachedCall.begin(null, new Object[0], false, false);
+        CachedCall withoutLoad = CachedCall.begin(null, new Object[0], /* readOnly= */ false, false);
         ValueWrapper found;
         try {
             found = get(key);
@@ -403,11 +389,11 @@ public final class DatabaseCache implements Cache {
 
     @Override
     public void evict(Object key) {
-        Evictor.request(keyResolver.get().eviction(key), key);
+        Evictor.request(resolver().eviction(key), key);
     }
 
     @Override
     public void clear() {
-        Evictor.request(keyResolver.get().eviction(null), null);
+        Evictor.request(resolver().eviction(null), null);
     }
 }

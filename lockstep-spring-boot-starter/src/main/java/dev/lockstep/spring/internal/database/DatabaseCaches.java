@@ -53,9 +53,6 @@ import org.springframework.util.function.SingletonSupplier;
 /**
  * Creates, opens and describes an application's database caches: the Spring caches that {@code lockstep.cache.NAME.database} keeps
  * consistent with a database.
- *
- * <p>Prepare is a migration step in which Spring's ordinary cache still serves reads. A cache that <em>follows</em> tables is also
- * invalidated from the database's change log.
  */
 @Order(0) // a cache's level comes first in its description
 public final class DatabaseCaches
@@ -69,11 +66,9 @@ public final class DatabaseCaches
 
     private final ConfigurableListableBeanFactory beans;
     private final Environment environment;
-    /** Opens the database behind each group, once per DataSource. */
     private final ValueSources sources;
 
     private final LockstepDatabaseProperties properties;
-    /** The application's Redis cache managers, whose caches Lockstep replaces. */
     private final ExtendedManagers managers;
 
     private final Map<String, CacheGroup> groups = new LinkedHashMap<>();
@@ -115,7 +110,7 @@ public final class DatabaseCaches
                 ? null
                 : new FollowedMethods(
                         rules,
-                        name -> pattern.equals(names().match(name, true)),
+                        name -> names().isBestMatch(pattern, name),
                         SingletonSupplier.of(() ->
                                 beans.getBeanProvider(CacheInterceptor.class).getIfUnique()));
     }
@@ -175,7 +170,7 @@ public final class DatabaseCaches
     private List<String> annotatedNames(String pattern) {
         CacheNames names = names();
         return managers.operations().keySet().stream()
-                .filter(name -> pattern.equals(names.match(name, true)))
+                .filter(name -> names.isBestMatch(pattern, name))
                 .sorted()
                 .toList();
     }
@@ -192,7 +187,7 @@ public final class DatabaseCaches
                     && !settings.follow().isEmpty()) {
                 ineffective.put(
                         property + ".follow",
-                        "it does not apply with database=prepare, the migration step" + " before database=never-older");
+                        "it does not apply with database=prepare, the migration step before database=never-older");
             } else if (settings.database() == Level.NONE && !settings.follow().isEmpty()) {
                 ineffective.put(property + ".follow", property + ".database is none");
             }
@@ -246,10 +241,10 @@ public final class DatabaseCaches
     /** Derives the settings of the underlying cache from Spring's, and adds the followed tables with their staleness bound. */
     private CacheSpec<Object> spec(CacheGroup group) {
         CacheSpec<Object> spec = CacheSpecs.of(group, managers.isAutoConfigured(), environment);
-        if (group.settings.follow().isEmpty() || group.opener.level() == Level.PREPARE) {
+        if (group.settings.follow().isEmpty() || group.level == Level.PREPARE) {
             return spec;
         }
-        if (group.opener.level() == Level.SOON_EQUAL) {
+        if (group.level == Level.SOON_EQUAL) {
             throw new IllegalStateException(
                     group.mainSetting() + " requires database=never-older. Remove " + group.levelSetting());
         }
@@ -262,14 +257,14 @@ public final class DatabaseCaches
         }
     }
 
-    /** Opens a group's database, and the {@code ReadThrough} (the underlying cache in Redis) that all its caches share. */
+    /** Opens a group's database, and the {@code ReadThrough} that all its caches share. */
     private CacheOpener.OpenCache open(CacheGroup group) {
         // The key mapping of the group's representative cache supplies the name and the default key prefix.
         KeyResolver resolver = group.rootResolver();
         try {
             ValueSource source = sources.getOrOpen(group);
             ReadThrough<Object, Object> readThrough = createReadThrough(source, resolver, spec(group));
-            if (group.opener.level() == Level.PREPARE) {
+            if (group.level == Level.PREPARE) {
                 clearLeftoverEntries(group.pattern, readThrough, resolver);
             }
             if (group.followedMethods != null) {
@@ -322,7 +317,6 @@ public final class DatabaseCaches
             String name, ReadThrough<Object, Object> readThrough, KeyResolver resolver) {
         Changes changes = new Changes();
         resolver.evictionOfAllPrefixes().addTo(changes, readThrough);
-        // afterwards() deletes the keys in Redis, outside any transaction.
         CompletableFuture.runAsync(changes::afterwards, CacheOpener::runInBackground)
                 .whenComplete((done, failure) -> {
                     if (failure != null) {
@@ -394,7 +388,7 @@ public final class DatabaseCaches
     private Set<String> patternsWithout(Collection<String> caches) {
         CacheNames names = names();
         Set<String> unmatched = new HashSet<>(groups.keySet());
-        caches.forEach(cache -> unmatched.remove(names.match(cache, true)));
+        caches.forEach(cache -> unmatched.remove(names.match(cache, /* ignoreOptions= */ true)));
         return unmatched;
     }
 

@@ -117,7 +117,6 @@ public class LockstepDatabaseAutoConfiguration {
             return new DatabaseCaches(beans, environment, properties, managers);
         }
 
-        /** Applies a transaction's cache evictions just before its commit. */
         @Bean
         static CommitHook lockstepCommitHook() {
             return new CommitHook();
@@ -141,7 +140,6 @@ public class LockstepDatabaseAutoConfiguration {
             return new InterceptionCheck(beans, advisors, cacheNames(environment));
         }
 
-        /** Reorders advisors, so that {@code @CacheEvict} and {@code @CachePut} run inside the method's transaction. */
         @Bean
         static CacheAdvisorPostProcessor lockstepAnnotatedCalls(
                 ConfigurableListableBeanFactory beans,
@@ -149,19 +147,12 @@ public class LockstepDatabaseAutoConfiguration {
                 ObjectProvider<CacheOperationSource> operations,
                 ObjectProvider<PlatformTransactionManager> transactions,
                 ObjectProvider<TransactionAttributeSource> attributes) {
-            // The last argument lists the caches that are invalidated before the commit. Soon-equal caches are
-            // invalidated after it.
+            Set<String> preCommitPatterns = cachePatterns(environment, level -> level != Level.SOON_EQUAL);
             return new CacheAdvisorPostProcessor(
-                    beans,
-                    operations,
-                    transactions,
-                    attributes,
-                    cacheNames(environment),
-                    cachePatterns(environment, level -> level != Level.SOON_EQUAL));
+                    beans, operations, transactions, attributes, cacheNames(environment), preCommitPatterns);
         }
     }
 
-    /** Publishes the caches' meters. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(name = {READ_THROUGH_CLASS, "io.micrometer.core.instrument.binder.MeterBinder"})
     static class Metering {

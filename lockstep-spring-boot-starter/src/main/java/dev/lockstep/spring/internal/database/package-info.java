@@ -2,6 +2,10 @@
  * Spring caches that are kept consistent with a database. They adapt {@code lockstep-readthrough}, whose package
  * {@code internal.cache} defines its terms. A <em>group</em> is the set of caches that one configured name or pattern covers.
  *
+ * <p>A <em>load</em> is the run of a cached method after a miss. A connection is <em>bound</em> if Spring has bound it to the thread;
+ * <em>watched</em> if a proxy reports its statements to the thread's loads; and <em>enlisted</em> if it was already in a transaction when
+ * the pool returned it. An <em>external</em> transaction is one that Spring does not manage, and an <em>idle</em> one has run no statement.
+ *
  * <ol>
  *   <li>{@code CacheAdvisorPostProcessor} wraps a {@code @Cacheable} method, and begins a {@code CachedCall} for the thread.
  *   <li>Spring's interceptor calls {@code DatabaseCache}, which looks the key up in a {@code ReadThrough}. A hit ends the call.
@@ -11,7 +15,7 @@
  * </ol>
  *
  * <p>{@code @CacheEvict} and {@code @CachePut} add their keys to {@code TransactionChanges}, which {@code CommitHook} invalidates just
- * before the commit.
+ * before the commit. At the level <em>prepare</em>, a migration step, the ordinary cache still serves reads, and evictions go to both.
  */
 @NullMarked
 package dev.lockstep.spring.internal.database;

@@ -20,7 +20,6 @@ final class FactorySession {
 
     private static final Logger log = LoggerFactory.getLogger(FactorySession.class);
 
-    /** Recognizes the token parts that belong to this factory's deployment. */
     private final TokenPartMatcher matcher;
 
     private final Session session;
@@ -54,7 +53,7 @@ final class FactorySession {
     /**
      * Makes the session's reads at least as recent as this deployment's parts of the token.
      *
-     * <p>Reads go to the primary if a part is <em>primary-only</em> (it has no positions), or <em>ambiguous</em> (it may belong to this
+     * <p>Reads go to the primary if a part is primary-only, or <em>ambiguous</em> (it may belong to this
      * deployment, but no factory recognizes it). An ambiguous part is not applied, since another deployment's position would be reported as
      * data lost in a failover.
      */
@@ -80,8 +79,9 @@ final class FactorySession {
         }
         // Ignore an ambiguous part if another part matched and all primaries are reachable, since it is then unlikely
         // to come from a new primary of this deployment.
-        boolean replicasAllowed =
-                !primaryOnly && (!hasAmbiguousPart || (!appliedParts.isEmpty() && matcher.areAllPrimariesReachable()));
+        boolean isAmbiguous =
+                hasAmbiguousPart && (appliedParts.isEmpty() || !matcher.client().areAllPrimariesReachable());
+        boolean replicasAllowed = !primaryOnly && !isAmbiguous;
         if (replicasAllowed != replicasMayAnswer) {
             replicasMayAnswer = replicasAllowed;
             connections = null;

@@ -45,13 +45,8 @@ public record ReactiveConnections(
             boolean blocking) {
         var crossSlotFallback =
                 new ReactiveCrossSlotFallback(() -> client.clusterFactory().getReactiveClusterConnection());
-        return new ReactiveCalls(
-                        connections,
-                        crossSlotFallback,
-                        new CallbackThreads(),
-                        streams,
-                        client.lockstep()::topology,
-                        blocking)
-                .connection();
+        ReactiveCalls calls = new ReactiveCalls(
+                connections, crossSlotFallback, new CallbackThreads(), streams, client.lockstep()::topology, blocking);
+        return calls.connection();
     }
 }

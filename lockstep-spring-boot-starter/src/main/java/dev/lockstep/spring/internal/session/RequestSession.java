@@ -38,14 +38,10 @@ public final class RequestSession {
     private static final AtomicBoolean LENGTH_WARNING_LOGGED = new AtomicBoolean();
     private static final ThreadLocal<@Nullable RequestSession> CURRENT = new ThreadLocal<>();
 
-    /** Supplies the application's connection factories, each with a matcher that recognizes ("owns") the token parts of its deployment. */
     private final Supplier<SessionFactories> factoriesSupplier;
 
     private final @Nullable String incomingToken;
-    /**
-     * One local session for each factory that this request has used. It starts from its deployment's parts, and advances with each
-     * call.
-     */
+    /** One local session for each factory that this request has used. It starts from its deployment's parts, and advances with each call. */
     private final Map<TokenPartMatcher, FactorySession> sessions = new LinkedHashMap<>();
 
     /** The parts received from other processes. Those that no local session continues are passed on unchanged. */
@@ -130,7 +126,7 @@ public final class RequestSession {
             return;
         }
         // The received parts supersede the sent parts, but not parts that a parallel call has added meanwhile. A
-        // primary-only part (it has no positions, and forces reads to the primary) supersedes nothing.
+        // primary-only part supersedes nothing.
         for (TokenPart old : parseToken(sentToken, allFactories)) {
             if (receivedParts.stream()
                     .anyMatch(part -> part.deploymentId().equals(old.deploymentId()) && !part.isPrimaryOnly())) {

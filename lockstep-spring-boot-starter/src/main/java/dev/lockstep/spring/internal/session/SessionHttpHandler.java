@@ -23,25 +23,15 @@ import reactor.core.scheduler.Schedulers;
  * and returns an updated token after a Redis write.
  *
  * <p>A filter would not do: WebFlux writes an error response outside the filters, and Spring Session saves its changes there.
+ *
+ * @param forwarded restores the request as the user sent it to a proxy; null if there is none
  */
-public final class SessionHttpHandler implements HttpHandler {
-
-    private final HttpHandler handler;
-    private final Propagation propagation;
-    private final Supplier<SessionFactories> factories;
-    private final @Nullable ForwardedHeaderTransformer forwarded;
-
-    /** @param forwarded restores the request as the user sent it to a proxy; null if there is none */
-    public SessionHttpHandler(
-            HttpHandler handler,
-            Propagation propagation,
-            Supplier<SessionFactories> factories,
-            @Nullable ForwardedHeaderTransformer forwarded) {
-        this.handler = handler;
-        this.propagation = propagation;
-        this.factories = factories;
-        this.forwarded = forwarded;
-    }
+record SessionHttpHandler(
+        HttpHandler handler,
+        Propagation propagation,
+        Supplier<SessionFactories> factories,
+        @Nullable ForwardedHeaderTransformer forwarded)
+        implements HttpHandler {
 
     @Override
     public Mono<Void> handle(ServerHttpRequest request, ServerHttpResponse response) {

@@ -92,10 +92,6 @@ public final class TokenPartMatcher {
         return !shards().isEmpty() && !(undecided && parts.stream().anyMatch(TokenPart::isFromCluster));
     }
 
-    boolean areAllPrimariesReachable() {
-        return shards().stream().map(Shard::primary).allMatch(primary -> primary != null && primary.reachable());
-    }
-
     private boolean isCluster() {
         return client.lockstep().isCluster();
     }

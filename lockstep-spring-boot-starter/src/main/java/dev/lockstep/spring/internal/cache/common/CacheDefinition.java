@@ -12,8 +12,8 @@ import org.springframework.data.redis.cache.RedisCacheWriter;
  *
  * @param writer a standard Spring writer, which does not rewrite Redis keys
  * @param probe inspects the application's custom writer; null if there is none
- * @param ordinaryCache the cache that the application would otherwise get
- * @param evictor the same without a near cache
+ * @param ordinaryCache the cache that the application would otherwise get, which serves reads during a migration
+ * @param evictor the same without a near cache, which evicts entries in Spring's format
  * @param managerName the manager's bean name
  * @param client the client of the manager's connection factory
  * @param isAutoConfigured whether the manager is Spring Boot's

@@ -55,6 +55,16 @@ public final class CacheNames {
         return match == null || exclusions.contains(match) ? null : match;
     }
 
+    /** Whether any name or pattern covers a cache, ignoring options. */
+    public boolean covers(String name) {
+        return match(name, /* ignoreOptions= */ true) != null;
+    }
+
+    /** Whether this is the most specific name or pattern that covers a cache, ignoring options. */
+    public boolean isBestMatch(String pattern, String name) {
+        return pattern.equals(match(name, /* ignoreOptions= */ true));
+    }
+
     private @Nullable String findMostSpecific(String name, boolean ignoreOptions) {
         if (patternsAndExclusions.contains(name)) {
             return name;

@@ -4,9 +4,11 @@ import dev.lockstep.spring.LockstepConnectionFactory;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import reactor.core.scheduler.Schedulers;
 
 /**
  * A cache's call to Redis, blocking or asynchronous. A blocking one returns a completed future, so that the same code serves both kinds,
@@ -14,6 +16,9 @@ import org.jspecify.annotations.Nullable;
  */
 @FunctionalInterface
 interface CacheCommand<T> {
+
+    /** Runs tasks on threads that may block. */
+    Executor BLOCKING_THREADS = task -> Schedulers.boundedElastic().schedule(task);
 
     /** @param timeout null for that of the client */
     CompletableFuture<@Nullable T> send(@Nullable Duration timeout);

@@ -26,7 +26,6 @@ public final class CustomWriterCache extends LockstepCache {
 
     private final RedisCache original;
     private final WriterProbe probe;
-    /** Tracks unreachable shards. Reads of their keys count as misses, and changed keys are deleted once the shard is back. */
     private final OutageTracker outages;
 
     private final EntryWrites writes;
@@ -183,7 +182,7 @@ public final class CustomWriterCache extends LockstepCache {
         return read(route, lookup).thenCompose(answer -> {
             if (answer == null && writerLoads.complete(false)) {
                 return CompletableFuture.completedFuture(load)
-                        .thenComposeAsync(Supplier::get, BlockingThreads.EXECUTOR);
+                        .thenComposeAsync(Supplier::get, CacheCommand.BLOCKING_THREADS);
             }
             return result.exceptionallyCompose(failure -> writerLoads.isDone() && OutageTracker.isOutage(failure)
                     ? load.get().thenCompose(value -> delete(route, scope).thenApply(existed -> value))

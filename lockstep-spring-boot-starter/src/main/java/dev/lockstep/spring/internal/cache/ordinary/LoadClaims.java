@@ -3,6 +3,7 @@ package dev.lockstep.spring.internal.cache.ordinary;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.client.View;
 import dev.lockstep.spring.internal.cache.common.CallPath;
+import dev.lockstep.topology.Topology;
 import io.lettuce.core.SetArgs;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import java.nio.charset.StandardCharsets;
@@ -54,11 +55,7 @@ public final class LoadClaims {
     private final LongSupplier nanoClock;
     private final AtomicLong claimCounter = new AtomicLong();
 
-    /**
-     * Creates the locks of one process.
-     *
-     * @param view a client handle that reads from the primary, since a replica may lack what another process has just written
-     */
+    /** @param view reads from the primary, since a replica may lack what another process has just written */
     public LoadClaims(Lockstep lockstep, View<?, ?> view, UUID processId, LongSupplier nanoClock) {
         this.lockstep = lockstep;
         this.redis = view.bytes().async();
@@ -226,11 +223,11 @@ public final class LoadClaims {
 
     /** Whether commands on different keys run in order. An endpoint that lacks some of Lockstep's guarantees may be a proxy over shards. */
     private boolean isSingleServer() {
-        // Version 0 means that the topology is not known yet. "Unkept promises" are the guarantees that the endpoint
-        // lacks.
-        return lockstep.topology().version() != 0
+        Topology topology = lockstep.topology();
+        boolean isTopologyKnown = topology.version() != 0;
+        return isTopologyKnown
                 && !lockstep.isCluster()
-                && lockstep.topology().unkeptPromises().isEmpty();
+                && topology.unkeptPromises().isEmpty();
     }
 
     private static void schedule(long delayMillis, Runnable task) {

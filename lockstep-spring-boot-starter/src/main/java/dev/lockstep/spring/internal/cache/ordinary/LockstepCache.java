@@ -12,6 +12,7 @@ import dev.lockstep.spring.internal.cache.common.ValueLoaders;
 import dev.lockstep.spring.internal.cache.ordinary.OutageState.Operation;
 import dev.lockstep.spring.internal.cache.ordinary.WriterParts.ClearStrategy;
 import dev.lockstep.spring.internal.connection.CacheWrite;
+import dev.lockstep.spring.internal.connection.FactoryClient;
 import dev.lockstep.topology.internal.Causes;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -72,7 +73,7 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
         this.context = context;
         this.outages = context.outages();
         this.pendingClears = outages.pendingClears();
-        this.ownsDatabase = context.databaseOwners().match(cacheName, /* ignoreOptions= */ true) != null;
+        this.ownsDatabase = context.databaseOwners().covers(cacheName);
         this.near = near;
     }
 
@@ -114,10 +115,14 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
         Tracked<NearValue> nearHit = change != null || near == null || pendingClears.coversKey(redisKey)
                 ? null
                 : near.find(redisKey, session);
-        NearValue local = change != null ? change.value() : nearHit != null ? nearHit.value() : null;
-        CompletableFuture<@Nullable T> result = change != null || nearHit != null
-                ? CompletableFuture.completedFuture(toResult.apply(countAndDecode(redisKey, local)))
-                : outages.read(redisKey, fromRedis.apply(session));
+        CompletableFuture<@Nullable T> result;
+        if (change != null) {
+            result = CompletableFuture.completedFuture(toResult.apply(countAndDecode(redisKey, change.value())));
+        } else if (nearHit != null) {
+            result = CompletableFuture.completedFuture(toResult.apply(countAndDecode(redisKey, nearHit.value())));
+        } else {
+            result = outages.read(redisKey, fromRedis.apply(session));
+        }
         return result.thenApply(found -> {
             if (found == null) {
                 recentMisses.add(redisKey);
@@ -167,8 +172,9 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
         return near != null;
     }
 
+    /** Whether this thread may block. An event loop may not, since it may serve the connections to Redis. */
     boolean mayBlock() {
-        return BlockingThreads.mayBlockCurrentThread();
+        return !FactoryClient.isEventLoop();
     }
 
     @Override
@@ -186,7 +192,7 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
     /** After a miss the caller loads the value, which must not block an I/O thread. */
     static CompletableFuture<ValueWrapper> leaveThreadOnMiss(CompletableFuture<@Nullable ValueWrapper> result) {
         return result.thenCompose(found -> found == null
-                ? CompletableFuture.supplyAsync(() -> null, BlockingThreads.EXECUTOR)
+                ? CompletableFuture.supplyAsync(() -> null, CacheCommand.BLOCKING_THREADS)
                 : CompletableFuture.completedFuture(found));
     }
 
@@ -255,7 +261,7 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
                                     cancelled.thenRun(ticket::releaseWaiters);
                                     return load(key, redisKey, ticket, loader);
                                 },
-                                BlockingThreads.EXECUTOR));
+                                CacheCommand.BLOCKING_THREADS));
         // A caller that times out may retry, and must then not wait for its own load.
         result.whenComplete((value, failure) -> {
             if (result.isCancelled()) {
@@ -360,11 +366,8 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
         // The miss may have come from a replica while the primary is down.
         boolean isFill = followsMiss && blocking && context.factory().readsFromReplicas();
         CacheCommand<Void> storage = storage(redisKey, bytes, Expiries.of(this, key, value), blocking);
-        finish(
-                redisKey,
-                bytes,
-                blocking,
-                outages.write(isFill ? Operation.FILL : Operation.UPDATE, scope, redisKey, bytes, storage));
+        Operation operation = isFill ? Operation.FILL : Operation.UPDATE;
+        finish(redisKey, bytes, blocking, outages.write(operation, scope, redisKey, bytes, storage));
     }
 
     private void supersede(byte[] redisKey) {
@@ -382,10 +385,8 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
         if (blocking) {
             CacheCommand.resultOf(write);
         } else if (near != null || context.factory().readsFromReplicas()) { // otherwise reads queue behind the write
-            pendingChanges.add(
-                    redisKey,
-                    new PendingChanges.Change(
-                            bytes == null ? null : new NearValue(bytes), write.thenRun(() -> evictNear(redisKey))));
+            NearValue value = bytes == null ? null : new NearValue(bytes);
+            pendingChanges.add(redisKey, new PendingChanges.Change(value, write.thenRun(() -> evictNear(redisKey))));
         }
         evictNear(redisKey);
     }

@@ -49,7 +49,6 @@ final class Outage {
     private final LockstepConnectionFactory factory;
     private final byte[] probeKey;
     private final long startNanos = System.nanoTime();
-    /** Clears whole scopes in the background, with retries. */
     private final PendingClears pendingClears;
 
     /**
@@ -76,11 +75,7 @@ final class Outage {
     private final AtomicInteger readFailures = new AtomicInteger();
     private final AtomicInteger skippedReads = new AtomicInteger();
 
-    /**
-     * Starts an outage.
-     *
-     * @param probeKey a key of the affected shard, which is read to test whether the shard is back
-     */
+    /** @param probeKey a key of the affected shard, which is read to test whether the shard is back */
     Outage(LockstepConnectionFactory factory, byte[] probeKey, PendingClears pendingClears) {
         this.factory = factory;
         this.probeKey = probeKey;

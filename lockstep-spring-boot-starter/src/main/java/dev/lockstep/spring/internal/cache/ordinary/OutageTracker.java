@@ -36,7 +36,7 @@ import org.springframework.data.redis.RedisConnectionFailureException;
 import reactor.core.scheduler.Schedulers;
 
 /**
- * Lets Spring caches keep working while a Redis shard is unreachable, without serving outdated values afterwards.
+ * Lets the caches of one connection factory keep working while a Redis shard is unreachable, without serving outdated values afterwards.
  *
  * <ol>
  *   <li>A call that cannot reach a shard starts an {@code Outage} for it. Later reads of that shard count as misses without waiting.
@@ -75,8 +75,6 @@ public final class OutageTracker implements AutoCloseable {
     private volatile boolean closed;
 
     /**
-     * Creates a tracker for the caches of one connection factory.
-     *
      * @param readTimeout how long a read waits before it counts as a miss; null if outages are not tolerated, so that calls fail
      * @param defersEvictions whether an update, too, waits only that long
      */
@@ -244,7 +242,7 @@ public final class OutageTracker implements AutoCloseable {
                 // this value must not stay.
                 boolean blocking =
                         Thread.currentThread() == caller && scope.cache().mayBlock();
-                Executor executor = blocking ? Runnable::run : BlockingThreads.EXECUTOR;
+                Executor executor = blocking ? Runnable::run : CacheCommand.BLOCKING_THREADS;
                 executor.execute(() -> CacheCommand.resultOf(
                         write(Operation.UPDATE, scope, key, new EntryWrites(factory).deletion(key, true))));
             }
@@ -407,19 +405,14 @@ public final class OutageTracker implements AutoCloseable {
      * also tolerate a dead replica.
      */
     boolean toleratesUnconfirmed(Throwable failure) {
-        for (Throwable cause : Causes.of(failure)) {
-            if (readTimeout != null && cause instanceof NotDurableException) {
-                if (!unconfirmedLogged.getAndSet(true)) {
-                    log.warn(
-                            "The Redis replicas did not acknowledge a cache update. Caching continues, but a failover"
-                                    + " may lose such updates and restore stale values."
-                                    + " Cause: {}",
-                            cause.getMessage());
-                }
-                return true;
-            }
+        NotDurableException cause = readTimeout == null ? null : Causes.find(failure, NotDurableException.class);
+        if (cause != null && !unconfirmedLogged.getAndSet(true)) {
+            log.warn(
+                    "The Redis replicas did not acknowledge a cache update. Caching continues, but a failover"
+                            + " may lose such updates and restore stale values. Cause: {}",
+                    cause.getMessage());
         }
-        return false;
+        return cause != null;
     }
 
     static String reasonOf(Throwable failure) {

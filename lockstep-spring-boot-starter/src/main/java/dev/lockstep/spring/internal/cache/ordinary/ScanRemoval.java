@@ -64,7 +64,7 @@ final class ScanRemoval {
         try {
             page = factory.client().primary().bytes().sync().scan(cursor, scanArgs);
         } catch (NotSentException e) {
-            if (first || !hasAllPrimaries()) {
+            if (first || !factory.client().areAllPrimariesReachable()) {
                 throw e;
             }
             cursor = ScanCursor.INITIAL; // the cursor belonged to a former primary
@@ -83,12 +83,6 @@ final class ScanRemoval {
         cursor = page.isFinished() ? ScanCursor.INITIAL : page;
         // A slot may have moved to a shard that was done, or a new primary may have brought entries back.
         return page.isFinished() && (layoutAtPassStart.equals(currentLayout()) || ++passes == MAX_PASSES);
-    }
-
-    private boolean hasAllPrimaries() {
-        return factory.lockstep().topology().shards().stream()
-                .map(Shard::primary)
-                .allMatch(primary -> primary != null && primary.reachable());
     }
 
     private List<String> currentLayout() {

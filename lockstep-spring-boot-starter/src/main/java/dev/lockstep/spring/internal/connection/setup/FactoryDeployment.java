@@ -37,9 +37,7 @@ import org.springframework.data.redis.connection.lettuce.LettuceClientConfigurat
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.util.StringUtils;
 
-/**
- * Builds a {@code Deployment} (Lockstep's connection settings: addresses, credentials, timeouts and TLS) from a Spring Data Redis factory.
- */
+/** Builds a {@link Deployment} (addresses, credentials, timeouts and TLS) from a Spring Data Redis factory. */
 public final class FactoryDeployment {
     /* The settings are read from the factory rather than from properties. The factory also reflects service connections and customizers,
      * has the same type in every Spring Boot release, and may have been built by the application itself. */

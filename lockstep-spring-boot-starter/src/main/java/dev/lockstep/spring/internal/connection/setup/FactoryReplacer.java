@@ -13,8 +13,10 @@ import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Promise;
 import io.lettuce.core.ClientOptions;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.IdentityHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
@@ -25,6 +27,7 @@ import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.config.DestructionAwareBeanPostProcessor;
 import org.springframework.beans.factory.config.InstantiationAwareBeanPostProcessor;
 import org.springframework.core.env.Environment;
+import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.util.unit.DataSize;
 
@@ -34,7 +37,8 @@ public final class FactoryReplacer
 
     private final ConfigurableListableBeanFactory beans;
     private final Environment environment;
-    private final IdentityHashMap<Object, LockstepConnectionFactory> replacementByOriginal = new IdentityHashMap<>();
+    private final Map<Object, LockstepConnectionFactory> replacementByOriginal =
+            Collections.synchronizedMap(new IdentityHashMap<>());
     private final List<Lockstep> clients = new CopyOnWriteArrayList<>();
 
     public FactoryReplacer(ConfigurableListableBeanFactory beans, Environment environment) {
@@ -54,11 +58,7 @@ public final class FactoryReplacer
     /** Fails startup if durable writes are configured for an endpoint that cannot provide them. */
     @Override
     public void afterSingletonsInstantiated() {
-        List<LockstepConnectionFactory> replacements;
-        synchronized (replacementByOriginal) {
-            replacements = List.copyOf(replacementByOriginal.values());
-        }
-        replacements.forEach(this::checkDurability);
+        List.copyOf(replacementByOriginal.values()).forEach(this::checkDurability);
     }
 
     /**
@@ -95,18 +95,15 @@ public final class FactoryReplacer
             throw new IllegalArgumentException(
                     StartupFailures.withAdvice(String.valueOf(e.getMessage())), e.getCause());
         }
-        synchronized (replacementByOriginal) {
-            replacementByOriginal.put(bean, replacement);
-        }
+        replacementByOriginal.put(bean, replacement);
         clients.add(replacement.lockstep());
         return replacement;
     }
 
     private Deployment deploymentOf(LettuceConnectionFactory original) {
         LockstepProperties properties = beans.getBean(LockstepProperties.class);
-        // addTo() adds the addresses in spring.data.redis.masterreplica.nodes, which Spring Boot 3 does not read.
-        Deployment.Builder deploymentBuilder = MasterReplicaNodesProperty.addTo(
-                        FactoryDeployment.of(original, properties), environment)
+        Deployment ofFactory = FactoryDeployment.of(original, properties);
+        Deployment.Builder deploymentBuilder = MasterReplicaNodesProperty.addTo(ofFactory, environment)
                 .keepAliveTimeout(properties.keepAliveTimeout())
                 .holdWhenIsolated(properties.holdWhenIsolated());
         // Only on request: the data of an application that has run without Lockstep is in database 0.
@@ -124,12 +121,9 @@ public final class FactoryReplacer
     private LockstepConnectionFactory createReplacement(
             LettuceConnectionFactory original, String name, Deployment deployment) {
         LockstepProperties properties = beans.getBean(LockstepProperties.class);
-        IgnoredSettings.warnOfOptions(original.getClientConfiguration());
-        // The view factory applies the read routing and write durability that the properties configure.
-        ViewFactory views =
-                ViewFactory.of(properties, original.getClientConfiguration().getReadFrom());
-        // A rollback is a failover that undoes data that a session has seen. Held calls are queued while there is no
-        // primary.
+        LettuceClientConfiguration lettuce = original.getClientConfiguration();
+        IgnoredSettings.warnOfOptions(lettuce);
+        ViewFactory views = ViewFactory.of(properties, lettuce.getReadFrom());
         Lockstep.Builder builder = Lockstep.builder(deployment)
                 .onRollback(properties.onRollback())
                 .timeoutWithoutFailover(FactoryClient.commandTimeout(original))
@@ -140,14 +134,12 @@ public final class FactoryReplacer
         WebServerPool.maxWaitingThreads(beans, environment)
                 .ifPresent(total -> builder.maxWaitingThreads(() -> shareOf(total)));
         Optional.ofNullable(properties.maxWaitingThreads()).ifPresent(builder::maxWaitingThreads);
-        original.getClientConfiguration().getClientResources().ifPresent(builder::clientResources);
-        original.getClientConfiguration()
-                .getClientOptions()
+        lettuce.getClientResources().ifPresent(builder::clientResources);
+        lettuce.getClientOptions()
                 .map(ClientOptions::getConfiguredProtocolVersion)
                 .ifPresent(builder::protocolVersion);
         properties.keyTimeout().forEach(builder::keyTimeout);
         views.replicaPreference().accept(builder);
-        // This listener keeps notify-keyspace-events set across failovers.
         KeyEventSetting keyEventSetting = new KeyEventSetting();
         builder.listener(keyEventSetting);
         beans.getBeanProvider(LockstepListener.class).orderedStream().forEach(builder::listener);
@@ -168,10 +160,7 @@ public final class FactoryReplacer
     /** Spring closes only the original bean, so this closes its replacement. */
     @Override
     public void postProcessBeforeDestruction(Object bean, String name) {
-        LockstepConnectionFactory replacement;
-        synchronized (replacementByOriginal) {
-            replacement = replacementByOriginal.remove(bean);
-        }
+        LockstepConnectionFactory replacement = replacementByOriginal.remove(bean);
         if (replacement != null) {
             clients.remove(replacement.lockstep());
             replacement.destroy();
@@ -180,9 +169,7 @@ public final class FactoryReplacer
 
     @Override
     public boolean requiresDestruction(Object bean) {
-        synchronized (replacementByOriginal) {
-            return replacementByOriginal.containsKey(bean);
-        }
+        return replacementByOriginal.containsKey(bean);
     }
 
     /**

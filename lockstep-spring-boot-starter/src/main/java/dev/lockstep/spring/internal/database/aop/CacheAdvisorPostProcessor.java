@@ -61,17 +61,24 @@ import org.springframework.util.function.SingletonSupplier;
  */
 public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareBeanPostProcessor {
 
-    /** For a cache that cannot be resolved yet. Such calls are tracked, but their transactions are not moved. */
-    private static final String UNKNOWN_PATTERN = "?";
+    /** What an annotation's cache is. */
+    private enum CacheKind {
+        ORDINARY,
+        /** It cannot be resolved yet. Its calls are tracked, but their transactions are not moved. */
+        UNKNOWN,
+        EVICTED_BEFORE_COMMIT,
+        EVICTED_AFTER_COMMIT
+    }
 
     private static final String ENTERED_ATTRIBUTE = CacheAdvisorPostProcessor.class.getName() + ".entered";
 
     private final ConfigurableListableBeanFactory beans;
     private final CacheNames databaseCacheNames;
+    private final Set<String> preCommitPatterns;
     private final ObjectProvider<CacheOperationSource> operationSources;
     private final ObjectProvider<PlatformTransactionManager> transactionManagers;
     private final Supplier<@Nullable TransactionAttributeSource> transactionAttributes;
-    private final Map<List<String>, String> patternByCache = new ConcurrentHashMap<>();
+    private final Map<List<String>, CacheKind> kindByCache = new ConcurrentHashMap<>();
     private final OperationMatcher cachedMethods;
     private final OperationMatcher putMethods;
     private final OperationMatcher preCommitMethods;
@@ -95,6 +102,7 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
             Set<String> preCommitPatterns) {
         this.beans = beans;
         this.databaseCacheNames = databaseCacheNames;
+        this.preCommitPatterns = preCommitPatterns;
         this.operationSources = operationSources;
         this.transactionManagers = transactionManagers;
         // needed for every call, so looked up only once
@@ -102,17 +110,18 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
         // With wildcard patterns, track the calls of all caches. Tracking is harmless for a cache that is not a
         // database cache, unlike moving its transaction.
         boolean tracksAll = databaseCacheNames.patterns().stream().anyMatch(CacheNames::hasWildcard);
-        Predicate<String> mayBeCovered = pattern -> tracksAll || !pattern.isEmpty();
+        Predicate<CacheKind> mayBeCovered = kind -> tracksAll || kind != CacheKind.ORDINARY;
         cachedMethods = new OperationMatcher(operation -> targetsCache(operation, mayBeCovered));
         putMethods = new OperationMatcher(
                 operation -> operation instanceof CachePutOperation && targetsCache(operation, mayBeCovered));
         evictOnSuccessMethods = new OperationMatcher(
                 operation -> FailureEvictor.isSkippedOnFailure(operation) && targetsCache(operation, mayBeCovered));
-        preCommitMethods = new OperationMatcher(operation ->
-                !(operation instanceof CacheableOperation) && targetsCache(operation, preCommitPatterns::contains));
-        databaseMethods = new OperationMatcher(operation -> targetsCache(operation, pattern -> !pattern.isEmpty()));
+        preCommitMethods = new OperationMatcher(operation -> !(operation instanceof CacheableOperation)
+                && targetsCache(operation, kind -> kind == CacheKind.EVICTED_BEFORE_COMMIT));
+        databaseMethods =
+                new OperationMatcher(operation -> targetsCache(operation, kind -> kind != CacheKind.ORDINARY));
         ordinaryReadMethods = new OperationMatcher(operation -> operation instanceof CacheableOperation
-                && targetsCache(operation, pattern -> pattern.isEmpty() || pattern.equals(UNKNOWN_PATTERN)));
+                && targetsCache(operation, kind -> kind == CacheKind.ORDINARY || kind == CacheKind.UNKNOWN));
         changeMethods = new OperationMatcher(operation -> !(operation instanceof CacheableOperation));
     }
 
@@ -219,10 +228,7 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
         return new DefaultPointcutAdvisor(restrict(Pointcut.TRUE, matcher), advice);
     }
 
-    /**
-     * Wraps Spring's cache interceptor in a {@code CachedCall}, which tells the cache whether a put stores a loaded value (no
-     * {@code @CachePut}), and whether the method has its own transaction.
-     */
+    /** Wraps Spring's cache interceptor in a {@link CachedCall}. */
     private @Nullable Object trackCall(MethodInvocation invocation) throws Throwable {
         Class<?> type = typeOf(invocation);
         int propagation = effectivePropagation(invocation.getMethod(), type);
@@ -319,37 +325,40 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
         return new ComposablePointcut(pointcut).intersection(matcher);
     }
 
-    /**
-     * Whether the operation may use a cache whose configured pattern passes the test. Without cache names, a resolver may choose any cache.
-     */
-    private boolean targetsCache(CacheOperation operation, Predicate<String> patterns) {
+    /** Whether the operation may use a cache of such a kind. Without cache names, a resolver may choose any cache. */
+    private boolean targetsCache(CacheOperation operation, Predicate<CacheKind> kinds) {
         return operation.getCacheNames().isEmpty()
-                || operation.getCacheNames().stream().anyMatch(name -> patterns.test(patternOf(operation, name)));
+                || operation.getCacheNames().stream().anyMatch(name -> kinds.test(kindOf(operation, name)));
     }
 
-    /** The configured name or pattern that covers an annotation's cache; empty if none does. Evaluated on a method's first call. */
-    private String patternOf(CacheOperation operation, String name) {
+    /** Evaluated on a method's first call. */
+    private CacheKind kindOf(CacheOperation operation, String name) {
         List<String> key = List.of(operation.getCacheManager(), operation.getCacheResolver(), name);
-        String pattern = patternByCache.get(key);
-        if (pattern == null) {
-            String direct = databaseCacheNames.match(name, true);
-            String found = direct != null ? direct : patternOfActualName(operation, name);
-            pattern = Objects.requireNonNullElse(patternByCache.putIfAbsent(key, found), found);
+        CacheKind kind = kindByCache.get(key);
+        if (kind == null) {
+            CacheKind found = databaseCacheNames.covers(name) ? kindOfName(name) : kindOfActualName(operation, name);
+            kind = Objects.requireNonNullElse(kindByCache.putIfAbsent(key, found), found);
         }
-        return pattern;
+        return kind;
     }
 
     /** Matches the name of the cache that the manager returns, which may differ from the name in the annotation. */
-    private String patternOfActualName(CacheOperation operation, String name) {
+    private CacheKind kindOfActualName(CacheOperation operation, String name) {
         try {
             CacheManager manager = beans.getBean(ExtendedManagers.class).managerOf(operation);
             Cache cache = manager == null ? null : manager.getCache(name);
-            return cache == null
-                    ? UNKNOWN_PATTERN
-                    : Objects.toString(databaseCacheNames.match(cache.getName(), true), "");
+            return cache == null ? CacheKind.UNKNOWN : kindOfName(cache.getName());
         } catch (RuntimeException e) {
-            return UNKNOWN_PATTERN; // a later call may have the tenant that the manager needs
+            return CacheKind.UNKNOWN; // a later call may have the tenant that the manager needs
         }
+    }
+
+    private CacheKind kindOfName(String name) {
+        String pattern = databaseCacheNames.match(name, /* ignoreOptions= */ true);
+        if (pattern == null) {
+            return CacheKind.ORDINARY;
+        }
+        return preCommitPatterns.contains(pattern) ? CacheKind.EVICTED_BEFORE_COMMIT : CacheKind.EVICTED_AFTER_COMMIT;
     }
 
     /** Matches the methods that have a certain cache annotation. */

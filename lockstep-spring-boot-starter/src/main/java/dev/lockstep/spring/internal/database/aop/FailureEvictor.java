@@ -93,7 +93,7 @@ public final class FailureEvictor extends CacheAspectSupport {
                 clearAll = true; // it may need something that the method would have put into an argument
             }
             for (Cache cache : getCaches()) {
-                if (databaseCacheNames.match(cache.getName(), true) != null) {
+                if (databaseCacheNames.covers(cache.getName())) {
                     if (clearAll) {
                         cache.clear();
                     } else if (key != null) {

@@ -79,7 +79,7 @@ public final class InterceptionCheck implements SmartInitializingSingleton, Effe
         return BeanMethod.allOf(userClass)
                 .flatMap(method -> method.operations(annotations))
                 .flatMap(operation -> operation.getCacheNames().stream())
-                .filter(cache -> databaseCacheNames.match(cache, true) != null)
+                .filter(databaseCacheNames::covers)
                 .distinct()
                 .sorted()
                 .toList();

@@ -40,8 +40,7 @@ public final class CommitHook implements TransactionExecutionListener, BeanPostP
         if (transaction.isNested() || transaction.isRollbackOnly()) {
             return;
         }
-        // Lets running cache loads check this transaction's connection; true stands for a commit.
-        CachedCall.onTransactionEnding(true);
+        CachedCall.onTransactionEnding(/* commits= */ true);
         TransactionChanges changes = TransactionChanges.currentOrRegister();
         if (changes == null) {
             return;
@@ -63,13 +62,12 @@ public final class CommitHook implements TransactionExecutionListener, BeanPostP
     static DataAccessResourceFailureException notPrepared(Exception cause) {
         return new DataAccessResourceFailureException(
                 "The transaction is rolled back, because its cache entries could not be invalidated before the"
-                        + " commit. Cause: "
-                        + cause.getMessage(),
+                        + " commit. Cause: " + cause.getMessage(),
                 cause);
     }
 
     @Override
     public void beforeRollback(TransactionExecution transaction) {
-        CachedCall.onTransactionEnding(false);
+        CachedCall.onTransactionEnding(/* commits= */ false);
     }
 }

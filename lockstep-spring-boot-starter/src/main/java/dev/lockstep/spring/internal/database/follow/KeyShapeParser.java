@@ -71,16 +71,14 @@ final class KeyShapeParser {
         List<SpelNode> children = IntStream.range(0, node.getChildCount())
                 .mapToObj(node::getChild)
                 .toList();
-        if (node instanceof StringLiteral literal) {
-            return KeyShape.literal(String.valueOf(literal.getLiteralValue().getValue()));
-        }
-        if (node instanceof OpPlus && children.size() == 2) {
-            return concat(parse(children.get(0)), parse(children.get(1)));
-        }
-        if (node instanceof InlineList) {
-            return parseTuple(children);
-        }
-        return node instanceof CompoundExpression ? parsePath(children) : parseReference(node.toStringAST());
+        return switch (node) {
+            case StringLiteral literal ->
+                KeyShape.literal(String.valueOf(literal.getLiteralValue().getValue()));
+            case OpPlus _ when children.size() == 2 -> concat(parse(children.get(0)), parse(children.get(1)));
+            case InlineList _ -> parseTuple(children);
+            case CompoundExpression _ -> parsePath(children);
+            default -> parseReference(node.toStringAST());
+        };
     }
 
     private @Nullable KeyShape parseTuple(List<SpelNode> elements) {
@@ -95,15 +93,12 @@ final class KeyShapeParser {
         return KeyShape.tuple(names);
     }
 
-    /** Two variables without text may be added as numbers. */
     private static @Nullable KeyShape concat(@Nullable KeyShape left, @Nullable KeyShape right) {
-        return left == null
-                        || right == null
-                        || left.isTuple()
-                        || right.isTuple()
-                        || (left.isVariable() && right.isVariable())
-                ? null
-                : left.concat(right);
+        if (left == null || right == null || left.isTuple() || right.isTuple()) {
+            return null;
+        }
+        // Two variables without text may be added as numbers.
+        return left.isVariable() && right.isVariable() ? null : left.concat(right);
     }
 
     private @Nullable KeyShape parsePath(List<SpelNode> path) {

@@ -19,8 +19,11 @@ import org.springframework.util.StringUtils;
  * <p>A rule can apply only if the method's key has its shape. That is not enough, since {@code search(term)} has the same shape as
  * {@code findBySku(sku)}. So the rule goes to the methods whose variables are named like its columns. If no method has such names, it goes to
  * those of the right shape, provided that they agree on their names, and these suggest no other meaning. A method without a rule only loses hits.
+ *
+ * @param allKeys those of all methods that fill the cache
+ * @param columnsByTable all columns of the rules' tables
  */
-final class RuleMatcher {
+record RuleMatcher(List<FollowRule> rules, Collection<MethodKey> allKeys, Map<String, Set<String>> columnsByTable) {
 
     private static final Pattern CRITERION = Pattern.compile("By([A-Z].*)");
 
@@ -52,20 +55,6 @@ final class RuleMatcher {
                     && shape.fits(rule)
                     && (shape.hasText() || !SEARCH_METHOD.matcher(methodName).find());
         }
-    }
-
-    private final List<FollowRule> rules;
-    private final Collection<MethodKey> allKeys;
-    private final Map<String, Set<String>> columnsByTable;
-
-    /**
-     * @param allKeys those of all methods that fill the cache
-     * @param columnsByTable all columns of the rules' tables
-     */
-    RuleMatcher(List<FollowRule> rules, Collection<MethodKey> allKeys, Map<String, Set<String>> columnsByTable) {
-        this.columnsByTable = columnsByTable;
-        this.rules = rules;
-        this.allKeys = allKeys;
     }
 
     boolean applies(FollowRule rule, MethodKey key) {

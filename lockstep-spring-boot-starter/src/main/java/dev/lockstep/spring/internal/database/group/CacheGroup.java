@@ -22,14 +22,12 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.springframework.util.function.SingletonSupplier;
 
-/**
- * The settings and shared state of the Spring caches that one name or pattern under {@code lockstep.cache} covers. They are namespaces of a
- * single {@code ReadThrough}, which keeps them consistent with a database.
- */
+/** The settings and shared state of a group, whose caches are namespaces of a single {@code ReadThrough}. */
 public final class CacheGroup {
 
     public final String pattern;
     public final Named settings;
+    public final Level level;
     public final CacheOpener opener;
     public final EvictionRetrier retrier;
 
@@ -54,7 +52,8 @@ public final class CacheGroup {
         this.settings = settings;
         this.managers = managers;
         this.followedMethods = followedMethods;
-        opener = new CacheOpener(Objects.requireNonNull(settings.database()), () -> open.apply(this));
+        level = Objects.requireNonNull(settings.database());
+        opener = new CacheOpener(() -> open.apply(this));
         retrier = new EvictionRetrier(this, managers::evictionTimeout);
         unstoredLoads = new UnstoredLoads(propertyPrefix());
     }
@@ -73,11 +72,11 @@ public final class CacheGroup {
     }
 
     public boolean isNeverOlder() {
-        return opener.level() == Level.NEVER_OLDER;
+        return level == Level.NEVER_OLDER;
     }
 
     public boolean isSoonEqual() {
-        return opener.level() == Level.SOON_EQUAL;
+        return level == Level.SOON_EQUAL;
     }
 
     /** The underlying cache in Redis, which is opened if necessary. */
@@ -92,7 +91,7 @@ public final class CacheGroup {
 
     /** The consistency level as it is written in properties, such as {@code never-older}. */
     public String levelName() {
-        return opener.level().name().toLowerCase(Locale.ROOT).replace('_', '-');
+        return level.name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
     public String levelSetting() {
@@ -109,7 +108,7 @@ public final class CacheGroup {
     /** Null unless it is set and has an effect: at the other levels, a hit never needs the database. */
     public @Nullable Duration staleIfError() {
         Duration limit = settings.staleIfError();
-        return settings.database() == Level.NEVER_OLDER && limit != null && !limit.isZero() ? limit : null;
+        return isNeverOlder() && limit != null && !limit.isZero() ? limit : null;
     }
 
     /** Whether an explicit {@code Cache.put} after a miss may store its value, instead of evicting the key. */

@@ -1,7 +1,6 @@
 package dev.lockstep.spring.internal.database.group;
 
 import dev.lockstep.readthrough.ReadThrough;
-import dev.lockstep.spring.internal.database.LockstepDatabaseProperties.Level;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -20,12 +19,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  */
 public final class CacheOpener {
 
-    /**
-     * An open cache.
-     *
-     * @param readThrough the cache in Redis
-     * @param source the database that its values are loaded from
-     */
+    /** The cache in Redis, and the database that its values are loaded from. */
     public record OpenCache(ReadThrough<Object, Object> readThrough, ValueSource source) {}
 
     /** How long a caller that may hold a connection waits for an attempt, counted from the attempt's start. */
@@ -33,22 +27,14 @@ public final class CacheOpener {
 
     private record Attempt(CompletableFuture<OpenCache> result, long startNanos) {}
 
-    /** The configured consistency level. At "prepare", a migration step, the cache does not follow the database's change log. */
-    private final Level level;
-
     private final Supplier<OpenCache> opener;
     private volatile @Nullable OpenCache opened;
     private volatile @Nullable RuntimeException lastFailure;
     private @Nullable Attempt lastAttempt;
 
     /** @param opener is called again after a failure */
-    CacheOpener(Level level, Supplier<OpenCache> opener) {
-        this.level = level;
+    CacheOpener(Supplier<OpenCache> opener) {
         this.opener = opener;
-    }
-
-    public Level level() {
-        return level;
     }
 
     /**

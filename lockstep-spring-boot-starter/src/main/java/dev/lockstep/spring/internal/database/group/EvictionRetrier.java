@@ -67,10 +67,11 @@ public final class EvictionRetrier implements AutoCloseable {
         if (tryEvict(evictions, wait)) {
             return;
         }
-        (pending.size() < MAX_PENDING_KEYS
-                        ? evictions
-                        : List.of(group.rootResolver().evictionOfAllPrefixes()))
-                .forEach(this::defer);
+        if (pending.size() < MAX_PENDING_KEYS) {
+            evictions.forEach(this::defer);
+        } else {
+            defer(group.rootResolver().evictionOfAllPrefixes());
+        }
         if (retrying.compareAndSet(false, true)) {
             log.warn(
                     "Cannot evict from the cache '{}'; retrying in the background until Redis accepts the evictions",

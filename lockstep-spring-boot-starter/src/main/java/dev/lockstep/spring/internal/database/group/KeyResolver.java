@@ -9,7 +9,6 @@ import dev.lockstep.spring.internal.cache.common.CacheNames;
 import dev.lockstep.spring.internal.cache.common.DeferredEvictions;
 import dev.lockstep.spring.internal.cache.common.PinnedKeyCache;
 import dev.lockstep.spring.internal.database.LockstepDatabaseProperties.Level;
-import dev.lockstep.spring.internal.database.LockstepDatabaseProperties.Named;
 import dev.lockstep.spring.internal.database.follow.FollowedMethods;
 import dev.lockstep.spring.internal.database.key.ResolvedKey;
 import dev.lockstep.spring.internal.database.key.SpringCacheFormat;
@@ -53,7 +52,6 @@ public final class KeyResolver {
     private record StartupState(SerializationPair<Object> format, String prefix, String cacheName, String namespace) {}
 
     private final CacheGroup group;
-    /** Builds keys and serializes values exactly as Spring's ordinary cache would. */
     private final SpringCacheFormat springFormat;
 
     private final @Nullable Cache ordinaryCache;
@@ -69,7 +67,6 @@ public final class KeyResolver {
     private final boolean evictsPlain;
     private final boolean hasStartupFormat;
     private final StartupState startup;
-    private final String defaultNamespace;
 
     /** The parent through which all prefixes other than the startup prefix are cleared. */
     private final String allPrefixesNamespace;
@@ -79,8 +76,7 @@ public final class KeyResolver {
     public KeyResolver(
             CacheGroup group, CacheDefinition definition, String serverVariant, @Nullable KeyResolver rootResolver) {
         this.group = group;
-        Named settings = group.settings;
-        boolean isPrepareLevel = settings.database() == Level.PREPARE;
+        boolean isPrepareLevel = group.level == Level.PREPARE;
         this.serverVariant = serverVariant;
         patternStem = CacheNames.withoutOptions(CacheNames.stem(group.pattern));
         springFormat = new SpringCacheFormat(definition);
@@ -88,12 +84,11 @@ public final class KeyResolver {
         Cache decorated =
                 definition.isTransactionAware() ? new TransactionAwareCacheDecorator(plainEvictions) : plainEvictions;
         ordinaryCache = isPrepareLevel ? decorated : null;
-        isMigrating = ordinaryCache != null || settings.isRollingOut();
+        isMigrating = isPrepareLevel || group.settings.isRollingOut();
         // Applications also read Spring's keys by template, and rely on evictions to remove them.
         evictsPlain = isMigrating || !definition.isAutoConfigured();
         startup = rootResolver == null ? createStartupState() : rootResolver.startup;
         hasStartupFormat = startup.format() == definition.configuration().getValueSerializationPair();
-        defaultNamespace = startup.namespace();
         allPrefixesNamespace = group.rootName() + ":~all";
     }
 
@@ -163,7 +158,7 @@ public final class KeyResolver {
 
     /** The namespace of the startup prefix. */
     public String defaultNamespace() {
-        return defaultNamespace;
+        return startup.namespace();
     }
 
     /** The prefix of Spring's plain keys; null if it is empty, or cannot be computed without a tenant. */
@@ -174,7 +169,7 @@ public final class KeyResolver {
 
     /** An eviction that clears the namespaces of all prefixes, but no plain entries. */
     public Eviction evictionOfAllPrefixes() {
-        List<Namespace> namespaces = List.of(Namespace.of(allPrefixesNamespace), Namespace.of(defaultNamespace));
+        List<Namespace> namespaces = List.of(Namespace.of(allPrefixesNamespace), Namespace.of(defaultNamespace()));
         return new Eviction(group, springFormat.getName(), namespaces, null, null);
     }
 
@@ -183,7 +178,7 @@ public final class KeyResolver {
         try {
             return resolve("").namespace();
         } catch (RuntimeException e) {
-            return Namespace.of(defaultNamespace);
+            return Namespace.of(defaultNamespace());
         }
     }
 
@@ -193,7 +188,7 @@ public final class KeyResolver {
         String text = textOf(prefix, key);
         String name = namespaceNameOf(prefix);
         List<String> parents = parentsOf(prefix);
-        if (!name.equals(defaultNamespace)) {
+        if (!name.equals(defaultNamespace())) {
             parents.add(allPrefixesNamespace);
         }
         return new ResolvedKey(
@@ -301,11 +296,10 @@ public final class KeyResolver {
             variant += " " + prefix;
         }
         // ReadThrough treats the decimals 1.5 and 1.50 as the same key.
-        return !StructuredKey.isPlain(key)
-                        && text.contains(".")
-                        && TRAILING_ZERO.matcher(text).find()
-                ? variant + " " + text
-                : variant;
+        boolean hasTrailingZero = !StructuredKey.isPlain(key)
+                && text.contains(".")
+                && TRAILING_ZERO.matcher(text).find();
+        return hasTrailingZero ? variant + " " + text : variant;
     }
 
     /** Encodes the key serializer's output for a text; empty if that is just its UTF-8. */

@@ -21,7 +21,7 @@ public interface ValueSource extends AutoCloseable {
 
     CachedDatabase caches();
 
-    /** Creates any missing Lockstep tables, which strongly consistent (never-older) caches need. */
+    /** Creates any missing Lockstep tables, which never-older caches need. */
     void createTables() throws SQLException;
 
     /** The columns of all tables, in any schema, whose names match a pattern with {@code *}. */
@@ -95,10 +95,7 @@ public interface ValueSource extends AutoCloseable {
         return false;
     }
 
-    /**
-     * Whether Lockstep supports this database product, and so can query which server answers. Eventually consistent (soon-equal) caches
-     * also work without that.
-     */
+    /** Whether Lockstep supports this database product, and so can query which server answers. Soon-equal caches also work without that. */
     boolean supportsServerCheck();
 
     /** Whether the application may choose another server for a connection. */

@@ -45,7 +45,7 @@ import org.springframework.util.ReflectionUtils;
 
 /**
  * Inserts a DataSource proxy below JdbcTemplate, JPA, MyBatis and transaction managers, so that a cache can verify which database server
- * answered a <em>load</em> (the run of a cached method after a miss). A replica's answer may be stale, and must not be cached.
+ * answered a load. A replica's answer may be stale, and must not be cached.
  *
  * <p>Without a transaction, these frameworks return their connection before the method ends. So during a load, the proxy hands out
  * connection wrappers that check their server on {@code close()}.
@@ -109,8 +109,6 @@ public final class DataSourceWatcher implements BeanPostProcessor {
         JdbcSource.ConnectionSupplier chain = direct;
         for (JdbcSource source : sources) {
             JdbcSource.ConnectionSupplier next = chain;
-            // acquire() may reject or wrap the connection. acquireUnrelated() only reports to running loads that
-            // another pool was used.
             chain = source.routes.contains(pool) ? () -> source.acquire(next) : () -> source.acquireUnrelated(next);
         }
         try {

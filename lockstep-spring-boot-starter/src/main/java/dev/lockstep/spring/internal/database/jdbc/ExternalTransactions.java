@@ -39,7 +39,6 @@ public final class ExternalTransactions implements AutoCloseable {
     private static final @Nullable Method GET_XID_METHOD =
             findMethod("com.baomidou.dynamic.datasource.tx.TransactionContext", "getXID");
 
-    /** The caches' database. It tracks this thread's open connections, and the connection that Spring has bound to the thread. */
     private final JdbcSource source;
     /** Repeats each added eviction once its transaction's connection is closed. */
     private final RepeatedEvictions postCommitEvictions = new RepeatedEvictions();
@@ -88,8 +87,7 @@ public final class ExternalTransactions implements AutoCloseable {
             }
             throw new DataAccessResourceFailureException(
                     "Cannot invalidate the cache '" + eviction.cacheName() + "' before the commit; roll back the"
-                            + " transaction. Cause: "
-                            + e.getMessage(),
+                            + " transaction. Cause: " + e.getMessage(),
                     e);
         }
     }

@@ -23,7 +23,6 @@ import java.util.Locale;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
@@ -39,13 +38,8 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 /**
  * The JDBC database behind some caches. It keeps stale or uncommitted rows out of those caches, using the application's own connections.
  *
- * <p>For a <em>load</em> (the run of a cached method after a miss), it steers connections to the primary and decides whether the result may
- * be cached. A {@code PrimaryCheck} does the querying: its {@code mayKeep} returns whether the primary answered with committed data. For a
- * write, this class locks and evicts the changed keys before the commit.
- *
- * <p>A connection is <em>bound</em> if Spring has bound it to the thread; <em>watched</em> if a proxy reports its statements to the
- * thread's loads; and <em>enlisted</em> if it was already in a transaction when the pool returned it. An <em>external</em> transaction is
- * one that Spring does not manage, and an <em>idle</em> transaction has run no statement yet.
+ * <p>For a load, it steers connections to the primary and decides whether the result may be cached; a {@link PrimaryCheck} does the
+ * querying. For a write, it locks and evicts the changed keys before the commit.
  */
 public final class JdbcSource implements ValueSource {
 
@@ -54,13 +48,11 @@ public final class JdbcSource implements ValueSource {
 
     /** The DataSources that may lead to this database, including routers (routing DataSources). */
     public final DataSourceRoutes routes;
-    /** The connections that each thread has taken and not yet closed. */
     public final OpenConnections openConnections = new OpenConnections();
 
     public final boolean defaultAutocommit;
 
     private final DataSource dataSource;
-    /** Creates this database's caches and connection checks. */
     private final CachedDatabase cachedDatabase;
 
     private final int defaultIsolation;
@@ -174,8 +166,11 @@ public final class JdbcSource implements ValueSource {
 
     @Override
     public boolean isInIdleTransaction() {
-        // Here and below, checkConnections(true) creates a check of the connection's server that tolerates replicas.
-        return testBoundConnection(cachedDatabase.checkConnections(true)::mayBeIdle);
+        return testBoundConnection(newReplicaTolerantCheck()::mayBeIdle);
+    }
+
+    private PrimaryCheck newReplicaTolerantCheck() {
+        return cachedDatabase.checkConnections(/* mayWantReplica= */ true);
     }
 
     @Override
@@ -198,8 +193,12 @@ public final class JdbcSource implements ValueSource {
         return testBoundConnection(connection -> mayCacheFrom(check, connection, predatesLookup));
     }
 
+    private interface ConnectionTest<E extends Exception> {
+        boolean test(Connection connection) throws E;
+    }
+
     /** False if Spring has bound no connection to this thread. */
-    private boolean testBoundConnection(Predicate<Connection> test) {
+    private <E extends Exception> boolean testBoundConnection(ConnectionTest<E> test) throws E {
         DataSource bound = routes.boundDataSource();
         if (bound == null) {
             return false;
@@ -275,7 +274,7 @@ public final class JdbcSource implements ValueSource {
     public boolean isInStaleExternalTransaction() {
         return supported
                 && openConnections.enlisted().stream()
-                        .anyMatch(connection -> !mayCacheFrom(cachedDatabase.checkConnections(true), connection, true));
+                        .anyMatch(connection -> !mayCacheFrom(newReplicaTolerantCheck(), connection, true));
     }
 
     private void forEachLoad(Consumer<PendingLoad> action) {
@@ -334,7 +333,7 @@ public final class JdbcSource implements ValueSource {
                     !jta && (defaultAutocommit || inRouterTransaction) && OpenConnections.isInTransaction(connection);
             if (isOtherProduct(connection)) {
                 forEachLoad(PendingLoad::onOtherDatabase);
-                openConnections.add(connection, false, enlisted);
+                openConnections.add(connection, /* isWatched= */ false, enlisted);
                 return connection;
             }
             // discards() aborts a connection that leads to the wrong server; the loop then takes another.
@@ -411,16 +410,7 @@ public final class JdbcSource implements ValueSource {
 
     @Override
     public boolean beforeCommit(Changes changes) throws SQLException {
-        DataSource bound = routes.boundDataSource();
-        if (bound == null) {
-            return false;
-        }
-        Connection connection = DataSourceUtils.getConnection(bound);
-        try {
-            return lockAndEvict(RecordedConnection.unwrap(connection), changes);
-        } finally {
-            DataSourceUtils.releaseConnection(connection, bound);
-        }
+        return testBoundConnection(connection -> lockAndEvict(connection, changes));
     }
 
     /**
@@ -452,7 +442,7 @@ public final class JdbcSource implements ValueSource {
         if (!routes.hasRouter() || !supported) {
             return false;
         }
-        PrimaryCheck check = cachedDatabase.checkConnections(true);
+        PrimaryCheck check = newReplicaTolerantCheck();
         // mayKeep() queries the server, which sets outcome().
         return isOtherProduct(connection)
                 || (!check.isKnownAtPrimary(connection)

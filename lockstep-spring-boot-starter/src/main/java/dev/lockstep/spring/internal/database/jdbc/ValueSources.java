@@ -5,7 +5,6 @@ import dev.lockstep.readthrough.CachedDatabase;
 import dev.lockstep.spring.internal.cache.common.ExtendedManagers;
 import dev.lockstep.spring.internal.database.LockstepDatabaseProperties.Follow;
 import dev.lockstep.spring.internal.database.LockstepDatabaseProperties.FollowedDataSource;
-import dev.lockstep.spring.internal.database.LockstepDatabaseProperties.Level;
 import dev.lockstep.spring.internal.database.group.CacheGroup;
 import dev.lockstep.spring.internal.database.group.ValueSource;
 import java.sql.SQLException;
@@ -24,8 +23,7 @@ import org.springframework.util.ClassUtils;
 
 /**
  * Opens the databases behind an application's caches, once per DataSource. Each gets a {@code CachedDatabase}, which creates its caches in
- * Redis, inside a {@code ValueSource}, which ties them to Spring's connections and transactions. A {@code CacheGroup} is the set of caches
- * that one configured name or pattern covers.
+ * Redis, inside a {@code ValueSource}, which ties them to Spring's connections and transactions.
  */
 public final class ValueSources implements AutoCloseable {
 
@@ -35,7 +33,6 @@ public final class ValueSources implements AutoCloseable {
     private static final String HIKARI_POOL_SIZE = "maximumPoolSize";
 
     private final ConfigurableListableBeanFactory beans;
-    /** The settings for reading ("following") the database's change log. */
     private final Follow followSettings;
 
     private final ExtendedManagers managers;
@@ -81,14 +78,13 @@ public final class ValueSources implements AutoCloseable {
     }
 
     public synchronized ValueSource getOrOpen(CacheGroup group) throws SQLException {
-        Level level = group.opener.level();
         if (closed) {
             throw new IllegalStateException(
                     "The cache '" + group.pattern + "' was used after its application context was closed");
         }
         String[] beanNames = dataSourceNames();
         // Soon-equal caches need neither a database nor Redis's replication IDs.
-        if (beanNames.length == 0 && level == Level.SOON_EQUAL) {
+        if (beanNames.length == 0 && group.isSoonEqual()) {
             ValueSource nonJdbc = openSources.get(this);
             if (nonJdbc == null) {
                 nonJdbc = new NonJdbcSource(CachedDatabase.of(lockstep(), NonJdbcSource.NO_DATA_SOURCE));
@@ -114,7 +110,7 @@ public final class ValueSources implements AutoCloseable {
                 throw new IllegalStateException(withFollowHint(group, "lockstep.follow.tables: " + e.getMessage()), e);
             }
         }
-        if (level != Level.SOON_EQUAL) {
+        if (!group.isSoonEqual()) {
             requireSecondConnection(group, dataSource);
             // Fails if Redis reports no replication IDs, as with some proxies and managed services.
             cachedDatabase.checkRedis();
@@ -142,8 +138,7 @@ public final class ValueSources implements AutoCloseable {
                 && Integer.valueOf(1).equals(pool.getPropertyValue(HIKARI_POOL_SIZE))) {
             throw new IllegalStateException(group.mainSetting()
                     + " makes Lockstep reserve one database connection, but the pool has only one, so none is left"
-                    + " for the application. Raise"
-                    + " spring.datasource.hikari.maximum-pool-size to at least 2");
+                    + " for the application. Raise spring.datasource.hikari.maximum-pool-size to at least 2");
         }
     }
 
@@ -163,7 +158,7 @@ public final class ValueSources implements AutoCloseable {
         String advice = "Set " + group.propertyPrefix() + ".data-source to the DataSource that holds the cached"
                 + " data: " + String.join(" or ", beanNames);
         return configuredName == null
-                ? property + " is set, but there are " + beanNames.length + " DataSources, and none is" + " @Primary. "
+                ? property + " is set, but there are " + beanNames.length + " DataSources, and none is @Primary. "
                         + advice
                 : "There is no DataSource '" + configuredName + "' for the cache '" + group.pattern + "'. " + advice;
     }

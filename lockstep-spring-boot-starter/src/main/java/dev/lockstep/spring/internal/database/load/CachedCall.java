@@ -6,7 +6,6 @@ import dev.lockstep.spring.internal.database.key.ResolvedKey;
 import dev.lockstep.spring.internal.support.Waits;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -18,9 +17,8 @@ import org.springframework.dao.DataAccessResourceFailureException;
  * but it does not tell the cache which operations belong together, nor whether a put stores a loaded or a changed value. This class records
  * that. Nested calls form a stack.
  *
- * <p>Each miss adds a <em>load</em> ({@code PendingLoad}), which observes the method's JDBC connections to decide whether the result may be
- * cached. The matching put takes the load out again. Loads that start at the application's own {@code Cache.get} belong to no call;
- * {@code ManualLoad} keeps those per thread.
+ * <p>Each miss adds a {@link PendingLoad}, and the matching put takes it out again. Loads that start at the application's own
+ * {@code Cache.get} belong to no call; {@link ManualLoad} keeps those per thread.
  *
  * <p>Used by the calling thread, and by the thread that completes an asynchronous result.
  */
@@ -237,7 +235,7 @@ public final class CachedCall {
     /** Whether this thread is loading this key already, and would wait for itself. */
     public static boolean isLoading(CacheGroup group, ResolvedKey key) {
         for (CachedCall call = CURRENT.get(); call != null; call = call.outer) {
-            if (call.find(group, key, false) != null) {
+            if (call.find(group, key) != null) {
                 return true;
             }
         }
@@ -325,17 +323,15 @@ public final class CachedCall {
     }
 
     /** Removes and returns the load of this key; null if there is none. */
-    public @Nullable PendingLoad takeLoad(CacheGroup group, ResolvedKey key) {
-        return find(group, key, true);
+    public synchronized @Nullable PendingLoad takeLoad(CacheGroup group, ResolvedKey key) {
+        PendingLoad load = find(group, key);
+        loads.remove(load);
+        return load;
     }
 
-    private synchronized @Nullable PendingLoad find(CacheGroup group, ResolvedKey key, boolean remove) {
-        for (Iterator<PendingLoad> all = loads.iterator(); all.hasNext(); ) {
-            PendingLoad load = all.next();
+    private synchronized @Nullable PendingLoad find(CacheGroup group, ResolvedKey key) {
+        for (PendingLoad load : loads) {
             if (load.isFor(group, key)) {
-                if (remove) {
-                    all.remove();
-                }
                 return load;
             }
         }

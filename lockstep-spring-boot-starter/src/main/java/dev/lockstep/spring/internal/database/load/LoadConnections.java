@@ -27,7 +27,6 @@ public final class LoadConnections {
         CALLERS
     }
 
-    /** Queries which server each connection leads to, and accumulates the outcome for this load. */
     public final PrimaryCheck check;
 
     private final LoadTarget cache;
@@ -143,8 +142,7 @@ public final class LoadConnections {
             throw new DataAccessResourceFailureException("A value of the cache '" + cache.name() + "' was loaded"
                     + " from a database replica or a former primary, and may be stale. The call fails because no"
                     + " connection to the primary is available. If a database failover is in progress, retry the"
-                    + " call. Otherwise point the DataSource at"
-                    + " the primary, or accept stale values with "
+                    + " call. Otherwise point the DataSource at the primary, or accept stale values with "
                     + cache.group().propertyPrefix() + ".replicas=true");
         }
         countReplicaAnswer();

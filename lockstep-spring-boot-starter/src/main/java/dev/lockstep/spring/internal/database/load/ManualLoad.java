@@ -35,7 +35,6 @@ public final class ManualLoad {
 
     private static final ThreadLocal<@Nullable List<ManualLoad>> PENDING = new ThreadLocal<>();
 
-    /** Observes the thread's JDBC connections, and decides whether the loaded value may be cached. */
     private final PendingLoad load;
 
     private volatile boolean ended;

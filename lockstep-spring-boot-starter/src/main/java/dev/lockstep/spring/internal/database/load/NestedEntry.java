@@ -10,25 +10,17 @@ import org.springframework.cache.support.SimpleValueWrapper;
 /**
  * An entry of a database cache, as the running load of another key of that database sees it. The value in Redis may be older than that
  * load's lookup, and would outlive its eviction inside the load's result. So the entry starts empty, and lasts only as long as the load.
+ *
+ * @param id the entry's key among the nested results of the outer load
  */
-public final class NestedEntry {
-
-    private final PendingLoad outer;
-    private final LoadTarget cache;
-    private final Object id;
-
-    private NestedEntry(PendingLoad outer, LoadTarget cache, ResolvedKey key) {
-        this.outer = outer;
-        this.cache = cache;
-        id = List.of(key.namespace(), key.text());
-    }
+public record NestedEntry(PendingLoad outer, LoadTarget cache, Object id) {
 
     /** Null unless this thread is running a load from the cache's database. */
     @SuppressWarnings("ReferenceEquality")
     public static @Nullable NestedEntry of(LoadTarget cache, ResolvedKey key) {
         for (PendingLoad load : CachedCall.runningLoads()) {
             if (load.source == cache.group().source()) {
-                return new NestedEntry(load, cache, key);
+                return new NestedEntry(load, cache, List.of(key.namespace(), key.text()));
             }
         }
         return null;

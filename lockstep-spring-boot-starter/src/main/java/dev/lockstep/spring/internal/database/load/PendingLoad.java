@@ -36,8 +36,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  *   <li>{@link #complete} stores the value if the lookup holds the key's claim.
  * </ol>
  *
- * <p>A <em>bound</em> connection is one that Spring has bound to the thread. An <em>unwatched</em> connection has no proxy that reports its
- * statements to this load. With the setting {@code strict}, only loads that were observed, in the default schema, are cached.
+ * <p>With the setting {@code strict}, only loads that were observed, in the default schema, are cached.
  */
 public final class PendingLoad {
 
@@ -51,12 +50,7 @@ public final class PendingLoad {
     final LoadTarget cache;
     final ResolvedKey key;
     private final Lookup<Object> lookup;
-    /**
-     * The cache's database. Its {@code mayCacheFrom...} methods check a connection; their last argument says whether the connection
-     * predates the cache lookup, and so may have an old snapshot.
-     */
     public final ValueSource source;
-    /** Accumulates which servers have answered, in its {@code check}, and decides on retries. */
     public final LoadConnections connections;
     /** The holder of the connection that was bound at the lookup; null if there was none. */
     private final @Nullable Object boundAtLookup;
@@ -154,6 +148,10 @@ public final class PendingLoad {
         lookup.markUnobserved(reason);
     }
 
+    private boolean isStrict() {
+        return cache.group().settings.strict();
+    }
+
     /** Keeps the value from being cached. The first reason counts. */
     void reject(Reason reason) {
         rejection = rejection == null ? reason : rejection;
@@ -193,23 +191,15 @@ public final class PendingLoad {
     /** Checks the caller's transaction before the load. Returns false if the value will certainly not be cached. */
     public boolean checkTransaction() {
         boolean usesCallersConnection = hadBoundConnection && !requiresNew;
-        // A transaction that has run no statement yet has no snapshot, and so is safe. markIfIdle tests and records
-        // that.
-        if (usesCallersConnection
-                && source.markIfIdle(connections.check, cache.group().settings.strict())) {
+        // A transaction that has run no statement yet has no snapshot, and so is safe.
+        if (usesCallersConnection && source.markIfIdle(connections.check, isStrict())) {
             return true;
         }
-        // An external transaction is one that Spring does not manage.
-        return (!usesCallersConnection || source.mayCacheFromBound(connections.check, true))
+        return (!usesCallersConnection || source.mayCacheFromBound(connections.check, /* predatesLookup= */ true))
                 && !source.isInStaleExternalTransaction();
     }
 
-    /**
-     * Called before each statement. A connection in a Spring transaction is checked at the commit or the method's end; any other when it is
-     * closed.
-     *
-     * @param isEnlisted whether the connection was already in a transaction when the DataSource returned it
-     */
+    /** Called before each statement. A connection in a Spring transaction is checked at the commit or the method's end; any other on close. */
     @SuppressWarnings("ReferenceEquality")
     public void onStatement(ValueSource statementSource, Connection connection, boolean isEnlisted) {
         if (statementSource == source) {
@@ -221,7 +211,7 @@ public final class PendingLoad {
             // Behind a read/write-splitting proxy, this begins a transaction that keeps the statement on the primary.
             // release() and releaseAll() end it.
             connections.prepare(connection);
-            rejectUnless(!cache.group().settings.strict() || source.isDefaultSchema(connection), Reason.UNOBSERVED);
+            rejectUnless(!isStrict() || source.isDefaultSchema(connection), Reason.UNOBSERVED);
 
             if (isEnlisted || !isInTransaction()) {
                 connectionsToCheck.add(connection);
@@ -239,25 +229,23 @@ public final class PendingLoad {
         usedUnwatched = true;
         markUnobserved("used a second connection pool, whose queries Lockstep cannot observe. Query the cache's"
                 + " DataSource");
-        rejectUnless(!cache.group().settings.strict(), Reason.UNOBSERVED);
+        rejectUnless(!isStrict(), Reason.UNOBSERVED);
     }
 
     /**
-     * Records that the load used another database. A never-older (strongly consistent) cache detects concurrent writers by their locks in
+     * Records that the load used another database. A never-older cache detects concurrent writers by their locks in
      * its own database only, so it cannot cache this value.
      */
     public void onOtherDatabase() {
         usedOtherDatabase = true;
-        rejectUnless(!cache.group().isNeverOlder() && !cache.group().settings.strict(), Reason.OTHER_DATABASE);
-        if (cache.group().isNeverOlder()) {
-            if (cache.group().shouldLog("other database")) {
-                log.warn(
-                        "A value was not stored in the cache '{}', because it was read from a different database"
-                                + " than the one configured for the cache. If that is intended, set {}.data-source"
-                                + " to the DataSource that the method queries",
-                        cache.name(),
-                        cache.group().propertyPrefix());
-            }
+        rejectUnless(!cache.group().isNeverOlder() && !isStrict(), Reason.OTHER_DATABASE);
+        if (cache.group().isNeverOlder() && cache.group().shouldLog("other database")) {
+            log.warn(
+                    "A value was not stored in the cache '{}', because it was read from a different database"
+                            + " than the one configured for the cache. If that is intended, set {}.data-source"
+                            + " to the DataSource that the method queries",
+                    cache.name(),
+                    cache.group().propertyPrefix());
         }
     }
 
@@ -409,8 +397,7 @@ public final class PendingLoad {
                                 + " with the cache's DataSource bean");
             }
         } else if (anyConnectionChecked) {
-            rejectUnless(
-                    !(cache.group().settings.strict() && source.isInUnrelatedTransaction()), Reason.OTHER_DATABASE);
+            rejectUnless(!(isStrict() && source.isInUnrelatedTransaction()), Reason.OTHER_DATABASE);
         } else if (source.isInUnrelatedTransaction()) {
             reject(Reason.OTHER_DATABASE);
         } else if (!unwatchedConnections.isEmpty()) {
@@ -422,7 +409,7 @@ public final class PendingLoad {
     }
 
     private boolean mayCacheUnobservedLoad() {
-        boolean strict = cache.group().settings.strict();
+        boolean strict = isStrict();
         // With follow=auto, the cache has its own warning.
         if ((strict || (source.supportsServerCheck() && !cache.group().settings.followsAuto()))
                 && cache.group().shouldLog("unseen load")) {

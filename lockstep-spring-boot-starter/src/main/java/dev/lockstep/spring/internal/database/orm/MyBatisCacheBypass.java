@@ -27,21 +27,12 @@ import org.jspecify.annotations.Nullable;
  * A MyBatis plugin that keeps mapper caches and reused statements from hiding the queries of a load.
  *
  * <p>It replaces parts of each new executor instead of intercepting its calls, since nested selects and lazy loads pass no plugin.
+ *
+ * @param loads the calling thread's loads whose queries must be seen
+ * @param onFailure told why an executor may still hide queries, as the end of the sentence "A load …"
  */
-public final class MyBatisCacheBypass implements Interceptor {
+public record MyBatisCacheBypass(Supplier<List<?>> loads, Consumer<String> onFailure) implements Interceptor {
 
-    private final Supplier<List<?>> loads;
-    private final Consumer<String> onFailure;
-
-    private MyBatisCacheBypass(Supplier<List<?>> loads, Consumer<String> onFailure) {
-        this.loads = loads;
-        this.onFailure = onFailure;
-    }
-
-    /**
-     * @param loads the calling thread's loads whose queries must be seen
-     * @param onFailure told why an executor may still hide queries, as the end of the sentence "A load …"
-     */
     public static void install(Configuration configuration, Supplier<List<?>> loads, Consumer<String> onFailure) {
         if (configuration.getInterceptors().stream().noneMatch(MyBatisCacheBypass.class::isInstance)) {
             configuration.addInterceptor(new MyBatisCacheBypass(loads, onFailure));

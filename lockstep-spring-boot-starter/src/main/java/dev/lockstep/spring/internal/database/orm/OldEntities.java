@@ -89,19 +89,19 @@ final class OldEntities {
 
     /** Initializes nothing, and does not enter Spring's infrastructure, to which a loader's lambda may lead. */
     private static Stream<?> referencesOf(Object value) {
-        if (value instanceof HibernateProxy proxy) {
-            LazyInitializer lazy = proxy.getHibernateLazyInitializer();
-            return lazy.isUninitialized() ? Stream.empty() : Stream.of(lazy.getImplementation());
-        }
-        if (value instanceof PersistentCollection<?> collection) {
-            return Stream.ofNullable(collection.getOwner());
-        }
-        if (value instanceof Object[] array) {
-            return Arrays.stream(array);
-        }
-        if (value instanceof Optional<?> optional) {
-            return optional.stream();
-        }
+        return switch (value) {
+            case HibernateProxy proxy -> {
+                LazyInitializer lazy = proxy.getHibernateLazyInitializer();
+                yield lazy.isUninitialized() ? Stream.empty() : Stream.of(lazy.getImplementation());
+            }
+            case PersistentCollection<?> collection -> Stream.ofNullable(collection.getOwner());
+            case Object[] array -> Arrays.stream(array);
+            case Optional<?> optional -> optional.stream();
+            default -> contentsOf(value);
+        };
+    }
+
+    private static Stream<?> contentsOf(Object value) {
         boolean isInfrastructure = value instanceof SpringProxy
                 || Proxy.isProxyClass(value.getClass())
                 || value.getClass().getName().startsWith("org.springframework.jdbc.");

@@ -81,10 +81,6 @@ public enum PrivateField {
         return missing;
     }
 
-    public String fieldName() {
-        return fieldName;
-    }
-
     public boolean exists() {
         return find() != null;
     }
@@ -104,7 +100,7 @@ public enum PrivateField {
         Field found = find();
         if (found == null) {
             throw new IllegalStateException("this version of Spring is not supported (missing field " + shortName()
-                    + "). Upgrade Lockstep," + " or downgrade Spring");
+                    + "). Upgrade Lockstep, or downgrade Spring");
         }
         return found;
     }

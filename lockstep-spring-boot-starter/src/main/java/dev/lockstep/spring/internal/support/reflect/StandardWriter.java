@@ -83,6 +83,6 @@ public record StandardWriter(RedisCacheWriter writer) {
 
     private static IllegalStateException missing(String member) {
         return new IllegalStateException("this version of Spring Data Redis is not supported (its cache writer"
-                + " lacks " + member + ")." + " Upgrade Lockstep, or downgrade Spring Data Redis");
+                + " lacks " + member + "). Upgrade Lockstep, or downgrade Spring Data Redis");
     }
 }

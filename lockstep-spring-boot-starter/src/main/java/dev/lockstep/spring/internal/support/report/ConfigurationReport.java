@@ -78,7 +78,6 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
     private Report report() {
         Map<String, String> caches = new TreeMap<>();
         Map<String, String> ignored = new TreeMap<>(unboundProperties.get());
-        // The cache features contribute their descriptions as EffectiveSettings beans.
         beans.getBeanProvider(EffectiveSettings.class).orderedStream().forEach(settings -> {
             settings.caches().forEach((name, text) -> caches.merge(name, text, ConfigurationReport::join));
             ignored.putAll(settings.ineffectiveProperties());

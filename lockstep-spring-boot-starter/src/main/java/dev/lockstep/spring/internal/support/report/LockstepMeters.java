@@ -14,13 +14,7 @@ import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 
 /** Publishes the client's statistics as {@code lockstep.*} meters, summed over all connection factories. */
-public final class LockstepMeters implements MeterBinder {
-
-    private final ObjectProvider<RedisConnectionFactory> factories;
-
-    public LockstepMeters(ObjectProvider<RedisConnectionFactory> factories) {
-        this.factories = factories;
-    }
+public record LockstepMeters(ObjectProvider<RedisConnectionFactory> factories) implements MeterBinder {
 
     @Override
     public void bindTo(MeterRegistry registry) {
@@ -42,16 +36,9 @@ public final class LockstepMeters implements MeterBinder {
                 .register(registry);
         Counters counters =
                 new Counters(registry, clients.stream().map(Lockstep::stats).toList());
-        counters.add(
-                "reads",
-                Tags.of("copy", "replica"),
-                LockstepStats::replicaReads,
-                "Reads, by the role of the server that served them");
-        counters.add(
-                "reads",
-                Tags.of("copy", "primary"),
-                LockstepStats::primaryReads,
-                "Reads, by the role of the server that served them");
+        String readsHelp = "Reads, by the role of the server that served them";
+        counters.add("reads", Tags.of("copy", "replica"), LockstepStats::replicaReads, readsHelp);
+        counters.add("reads", Tags.of("copy", "primary"), LockstepStats::primaryReads, readsHelp);
         counters.add(
                 "stale.prevented",
                 LockstepStats::staleAnswersPrevented,

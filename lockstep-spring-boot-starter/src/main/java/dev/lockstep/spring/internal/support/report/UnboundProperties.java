@@ -38,7 +38,7 @@ import org.springframework.core.env.Environment;
 import org.springframework.core.env.SystemEnvironmentPropertySource;
 
 /** Finds misspelt {@code lockstep.*} properties, which Spring Boot would silently ignore, and suggests corrections. */
-public final class UnboundProperties {
+public record UnboundProperties(ListableBeanFactory beans, Environment environment) {
 
     private static final String PREFIX = "lockstep";
 
@@ -64,14 +64,6 @@ public final class UnboundProperties {
     /** Groups that are bound only if their auto-configuration applies, with the reason why it did not. */
     private static final Map<String, String> CONDITIONAL_GROUPS = Map.of(
             "cache", NO_DATABASE_CACHE, "database", NO_DATABASE_CACHE, "near-cache", NO_CACHING, "caching", NO_CACHING);
-
-    private final ListableBeanFactory beans;
-    private final Environment environment;
-
-    public UnboundProperties(ListableBeanFactory beans, Environment environment) {
-        this.beans = beans;
-        this.environment = environment;
-    }
 
     /** Maps each property or environment variable that is not bound as written to advice on how to correct it. */
     public Map<String, String> report() {
@@ -137,8 +129,7 @@ public final class UnboundProperties {
             types = known.getOrDefault(parts[depth], List.of());
         }
         return "Unknown property; check its spelling. Put a cache name that contains a dot or a colon in brackets,"
-                + " as in"
-                + " lockstep.near-cache.[shop.prices].entries";
+                + " as in lockstep.near-cache.[shop.prices].entries";
     }
 
     /** Maps the dashed name of each component of these records to its types: the valid names at one level of the property tree. */
