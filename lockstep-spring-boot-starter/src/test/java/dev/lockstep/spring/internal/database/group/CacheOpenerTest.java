@@ -16,7 +16,7 @@ class CacheOpenerTest {
         Iterator<RuntimeException> failures = List.of(
                         new DataAccessResourceFailureException("away"), new IllegalStateException("no publication"))
                 .iterator();
-        CacheOpener cache = new CacheOpener(Level.NEVER_OLDER, () -> {
+        CacheOpener cache = new CacheOpener(() -> {
             throw failures.next();
         });
 
