@@ -201,6 +201,21 @@ class LoadTargetIT {
     }
 
     @Test
+    void aLibraryThatIsLargerThanTheReadBufferComesBack() throws Exception {
+        assumeTrue(Releases.knows(target, "FUNCTION"));
+        byte[] incompressible = new byte[3 << 20];
+        new Random(1).nextBytes(incompressible);
+        server.command("FUNCTION", "LOAD", "#!lua name=large\nredis.register_function('f', function() return 1 end) -- "
+                + Base64.getEncoder().encodeToString(incompressible));
+        Load load = load(target, saved());
+        server.command("FUNCTION", "FLUSH");
+
+        load.run();
+
+        assertThat(server.command("FCALL", "f", "0")).isEqualTo(1L);
+    }
+
+    @Test
     void aFunctionThatHasMovedComesBackInItsLibrary() throws Exception {
         assumeTrue(Releases.knows(target, "FUNCTION"));
         library("v1", "checkout");

@@ -11,7 +11,9 @@ import dev.lockstep.sync.internal.transfer.source.SourceSettings;
 import dev.lockstep.topology.Deployment;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Base64;
 import java.util.List;
+import java.util.Random;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -65,6 +67,21 @@ class SourceTroubleIT {
                         .atMost(BOUND)
                         .untilAsserted(() -> assertThat(libraries(target)).isEqualTo(libraries(source)));
                 assertThat(sync.progress().lanes()).hasSize(3);
+            }
+        }
+    }
+
+    @Test
+    void aLibraryThatIsLargerThanTheReadBufferIsCopied() throws InterruptedException {
+        Releases.assumeRedis7("6.2 has no functions");
+        byte[] incompressible = new byte[3 << 20];
+        new Random(1).nextBytes(incompressible);
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            source.primary().command("FUNCTION", "LOAD", "#!lua name=large\nredis.register_function('f', function() return 1 end) -- "
+                + Base64.getEncoder().encodeToString(incompressible));
+            try (Sync _ = start(source, target)) {
+                assertThat(target.primary().command("FCALL", "f", "0")).isEqualTo(1L);
             }
         }
     }

@@ -15,7 +15,6 @@ import java.util.List;
 public final class LibraryPayload {
 
     private static final RestoreEncoding ENCODING = RestoreEncoding.of(RdbType.FUNCTION, RdbFormat.REDIS_7);
-    private static final int CHUNK_BYTES = 64 << 10;
     private static final int LENGTH_OF_32_BITS = 0x80;
 
     private LibraryPayload() {}
@@ -51,11 +50,8 @@ public final class LibraryPayload {
 
     /** The code of a snapshot's library, whatever its size. */
     public static byte[] code(RawValue library) throws IOException, InterruptedException {
-        RestorePayload payload = library.payload(ENCODING);
         ByteBuf whole = Unpooled.buffer();
-        while (payload.writeChunk(whole, CHUNK_BYTES)) {
-            // each call appends a part
-        }
-        return parse(Arrays.copyOf(whole.array(), whole.writerIndex())).get(0);
+        library.payload(ENCODING).writeRest(whole);
+        return parse(Arrays.copyOf(whole.array(), whole.writerIndex())).getFirst();
     }
 }

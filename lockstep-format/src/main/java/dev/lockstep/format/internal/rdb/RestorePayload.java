@@ -17,6 +17,8 @@ public final class RestorePayload {
     /** Version and checksum. */
     public static final int FOOTER_BYTES = 2 + Long.BYTES;
 
+    private static final int CHUNK_BYTES = 64 << 10;
+
     private final SnapshotBytes snapshot;
     private final RestoreEncoding encoding;
     private final long from;
@@ -106,6 +108,13 @@ public final class RestorePayload {
             done = true;
         }
         return !done;
+    }
+
+    /** Appends all remaining chunks. */
+    public void writeRest(ByteBuf out) throws IOException, InterruptedException {
+        while (writeChunk(out, CHUNK_BYTES)) {
+            // each call appends a part
+        }
     }
 
     private void read(ByteBuf out, int maxBytes) throws IOException, InterruptedException {

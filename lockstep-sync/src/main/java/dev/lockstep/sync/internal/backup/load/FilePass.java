@@ -292,10 +292,8 @@ final class FilePass {
         }
 
         @Override
-        public void onLibrary(byte @Nullable [] code) {
-            if (code != null) {
-                libraries.add(code);
-            }
+        public void onLibrary(byte[] code) {
+            libraries.add(code);
         }
 
         @Override

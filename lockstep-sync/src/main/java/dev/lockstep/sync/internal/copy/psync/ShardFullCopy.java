@@ -261,13 +261,11 @@ final class ShardFullCopy implements AutoCloseable {
         }
 
         @Override
-        public void onLibrary(byte @Nullable [] code) throws RetryLaterException, InterruptedException {
-            libraries.add(code == null ? null : FunctionLibraries.parseName(new String(code, StandardCharsets.UTF_8)));
-            if (code != null) {
-                // In a shared target, this throws rather than replace a different library of the same name that this
-                // copy did not load.
-                SharedLibraries.claimLibrary(session.primaries(), code);
-            }
+        public void onLibrary(byte[] code) throws RetryLaterException, InterruptedException {
+            libraries.add(FunctionLibraries.parseName(new String(code, StandardCharsets.UTF_8)));
+            // In a shared target, this throws rather than replace a different library of the same name that this
+            // copy did not load.
+            SharedLibraries.claimLibrary(session.primaries(), code);
         }
 
         /** A large value is received whole before it is sent, and either link may be the slow one. So each counts for half. */

@@ -55,12 +55,8 @@ public final class SnapshotCopier {
          */
         boolean acceptKey(int database, ByteBuffer key);
 
-        /**
-         * Called for each function library of the snapshot, even before the resume position.
-         *
-         * @param code null if it is too long
-         */
-        default void onLibrary(byte @Nullable [] code) throws RetryLaterException, InterruptedException {}
+        /** Called for each function library of the snapshot, even before the resume position. */
+        default void onLibrary(byte[] code) throws RetryLaterException, InterruptedException {}
 
         /** Whether the function library at the cursor is to be sent. */
         default boolean shouldSendLibrary() {
@@ -226,7 +222,7 @@ public final class SnapshotCopier {
                         sendKey();
                     }
                 } else {
-                    callbacks.onLibrary(libraryCode());
+                    callbacks.onLibrary(LibraryPayload.code(splitter.value()));
                     if (isNew && callbacks.shouldSendLibrary()) {
                         sendFunctions();
                     }
@@ -261,15 +257,6 @@ public final class SnapshotCopier {
         // the job's temporary keys if this load needs those.
         return !SnapshotInspector.isMetadataKey(splitter.db(), key)
                 || selection.mapping().staging().loadsTempKey(key.copy());
-    }
-
-    /** Null if the code cannot be decoded in memory, since only a dry run reads it then. */
-    private byte @Nullable [] libraryCode() throws IOException, InterruptedException {
-        RdbString code = splitter.value().decodeString(Integer.MAX_VALUE);
-        if (code != null) {
-            return code.copy();
-        }
-        return dryRunSink != null ? LibraryPayload.code(splitter.value()) : null;
     }
 
     private boolean isSelected() {

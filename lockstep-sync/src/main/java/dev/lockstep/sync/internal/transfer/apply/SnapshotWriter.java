@@ -254,13 +254,13 @@ public final class SnapshotWriter {
         }
     }
 
-    void writeFunctions(RawValue value, RestoreEncoding encoding) throws IOException {
+    void writeFunctions(RawValue value, RestoreEncoding encoding) throws IOException, InterruptedException {
         ByteBuf out = currentBatch(value.startPosition()).beginCommand(value.startPosition());
         Resp.writeHeader(out, '*', 4);
         Resp.writeBulk(out, ascii("FUNCTION"));
         Resp.writeBulk(out, RESTORE);
         Resp.writeHeader(out, '$', value.payloadLength());
-        value.writePayload(out, encoding);
+        value.payload(encoding).writeRest(out); // it may be larger than the read buffer
         Resp.writeCrlf(out);
         Resp.writeBulk(out, REPLACE);
     }
