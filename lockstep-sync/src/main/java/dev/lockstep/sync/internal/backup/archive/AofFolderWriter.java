@@ -84,9 +84,10 @@ public final class AofFolderWriter {
             throws IOException, InterruptedException {
         PrivateFiles.createSubfolder(PrivateFiles.createSubfolder(folder).resolve(RunFile.AOF_FOLDER));
         StringBuilder manifest = new StringBuilder();
-        // Without the data of other shards, all increments become one.
+        // If the data of other shards must be left out, all increments are merged into one.
         boolean isFiltered = !shard.droppedSlots().isEmpty();
-        for (int number = 0; number < (isFiltered ? 2 : shard.files().size()); number++) {
+        int fileCount = isFiltered ? 2 : shard.files().size();
+        for (int number = 0; number < fileCount; number++) {
             RunFile to = RunFile.withStandardName(folder, number, 0);
             if (isFiltered && number == 1) {
                 writeFilteredIncrement(shard, to.uncompressedPath(), progress);
@@ -131,7 +132,7 @@ public final class AofFolderWriter {
         DroppedSlots dropped = shard.droppedSlots();
         try (FileChannel channel = PrivateFiles.create(to)) {
             CommandOutput out = new CommandOutput(channel);
-            RdbSplitter snapshot = new RdbSplitter(shard.files().get(0).snapshot());
+            RdbSplitter snapshot = new RdbSplitter(shard.files().getFirst().snapshot());
             for (RdbSplitter.Item item = snapshot.next(); item != RdbSplitter.Item.END; item = snapshot.next()) {
                 snapshot.requireWholeKey("");
                 if (item == RdbSplitter.Item.KEY && dropped.dropsSnapshotKey(snapshot.key())) {
@@ -140,12 +141,12 @@ public final class AofFolderWriter {
                             RespCommand.of(Resp.ascii("DEL"), snapshot.key().copy()));
                 }
             }
-            long number = 0;
+            long commandNumber = 0;
             for (VerifiedFile file : shard.files()) {
                 UnitSource stream = file.commands();
                 for (ReplicationUnit unit = stream.next(0); unit != null; unit = stream.next(0)) {
                     for (int i = 0; i < unit.commandCount(); i++) {
-                        if (!dropped.dropsCommand(unit.command(i), ++number)) {
+                        if (!dropped.dropsCommand(unit.command(i), ++commandNumber)) {
                             out.write(unit.database(i), unit.command(i));
                         }
                     }

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.backup.archive;
 
 import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.transfer.spool.Disk;
 import dev.lockstep.topology.internal.FolderLock;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
@@ -24,12 +25,7 @@ public final class BackupArchive implements AutoCloseable {
     private final Path folder;
     private final FolderLock lock;
     private final Consumer<String> warnings;
-    /**
-     * The first file ID of this process. A file ID is the unique part of a file name: an increasing number, normally the epoch second, and
-     * a random tag that all files of one process share.
-     */
     private final FileId sessionId;
-
     private FileId lastId;
     private BackupHeader header;
     private int spoolCount;
@@ -58,20 +54,16 @@ public final class BackupArchive implements AutoCloseable {
         this.lock = lock;
         this.warnings = warnings;
         BackupFolder existing = BackupFolder.isBackup(folder) ? BackupFolder.open(folder) : null;
-        this.sessionId = FileId.withRandomTag(Math.max(
-                now.getEpochSecond(),
-                // + 2 leaves one number unused, because index files are uploaded under the number before the
-                // session's.
-                existing == null ? 0 : existing.metadata().maxFileNumber + 2));
+        // One number stays unused, because index files are uploaded under the number before the session's.
+        long minNumber = existing == null ? 0 : existing.metadata().maxFileNumber + 2;
+        this.sessionId = FileId.withRandomTag(Math.max(now.getEpochSecond(), minNumber));
         this.lastId = sessionId;
-        // The retention is the requested one, else the folder's, else the default. The final null means that the
-        // header is undamaged.
         this.header = new BackupHeader(
                 source.deployment,
                 source.identity,
-                retention != null ? retention : existing == null ? DEFAULT_RETENTION : retentionOf(existing),
+                retention != null ? retention : retentionOf(existing),
                 existing == null ? Map.of() : existing.header().requiredFiles(),
-                null);
+                /* damage= */ null);
         if (existing != null && existing.header().damage() != null) {
             warnings.accept(existing.header().damage() + ". Recreating the file");
         }
@@ -96,9 +88,7 @@ public final class BackupArchive implements AutoCloseable {
             throws IOException {
         if (BackupFolder.isBackup(path)) {
             requireSameSource(path, source);
-        } else if (PrivateFiles.listRootFolder(path).stream()
-                .anyMatch(
-                        file -> !file.getFileName().toString().matches("\\.lock|lost\\+found|lockstep-backup\\.tmp"))) {
+        } else if (!PrivateFiles.listRootFolder(path).stream().allMatch(BackupArchive::mayBeInNewFolder)) {
             throw new OperatorNeededException(
                     path + " is not empty and is not a backup; expected a new or empty directory");
         }
@@ -113,6 +103,10 @@ public final class BackupArchive implements AutoCloseable {
             lock.close();
             throw e;
         }
+    }
+
+    private static boolean mayBeInNewFolder(Path file) {
+        return file.getFileName().toString().matches("\\.lock|lost\\+found|lockstep-backup\\.tmp");
     }
 
     /**
@@ -136,11 +130,11 @@ public final class BackupArchive implements AutoCloseable {
         }
     }
 
-    /**
-     * Returns the folder's retention. The older backup format 1 does not store it, so it is then inferred from the time span of the
-     * moments.
-     */
-    private Duration retentionOf(BackupFolder existing) {
+    /** The folder's retention. Format 1 does not store it, so it is then inferred from the time span of the moments. */
+    private Duration retentionOf(@Nullable BackupFolder existing) {
+        if (existing == null) {
+            return DEFAULT_RETENTION;
+        }
         Duration stored = existing.header().retention();
         if (stored != null) {
             return stored;
@@ -168,12 +162,9 @@ public final class BackupArchive implements AutoCloseable {
         if (openFile != null
                 && !openFile.id().isFormat1()
                 && !header.requiredFiles().containsKey(PrivateFiles.relativeName(folder, openFile.path()))) {
-            PrivateFiles.force(openFile.path());
-            PrivateFiles.rename(
-                    openFile.path(),
-                    openFile.path()
-                            .resolveSibling(
-                                    FileId.withRandomTag(openFile.id().number()).toString()));
+            FileId newId = FileId.withRandomTag(openFile.id().number());
+            Disk.forceFile(openFile.path());
+            PrivateFiles.rename(openFile.path(), openFile.path().resolveSibling(newId.toString()));
         }
     }
 

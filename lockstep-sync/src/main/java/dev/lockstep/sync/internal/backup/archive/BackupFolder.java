@@ -4,6 +4,8 @@ import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.file.ServerFiles;
 import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.BackupState.Gap;
+import dev.lockstep.sync.internal.backup.archive.Timeline.Segment;
+import dev.lockstep.sync.internal.transfer.spool.Disk;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.internal.FileText;
@@ -56,9 +58,7 @@ public final class BackupFolder {
             String name, RecordedMoment moment, @Nullable RecordedIncident incident, boolean isPinned) {}
 
     private final Path folder;
-    /** The parsed header, moment files and runs, and the damage found while reading them. */
     private final BackupMetadataReader metadata;
-    /** The restorable moments, grouped into segments: consecutive moments of one file that need the same runs. */
     private final Timeline timeline;
 
     private BackupFolder(Path folder, Map<Path, MomentFile> cachedMomentFiles, Set<Path> damagedFiles)
@@ -108,9 +108,8 @@ public final class BackupFolder {
     /** The time of the latest restorable moment at or before the given moment. */
     public Optional<Instant> latestUpTo(Instant moment) {
         return timeline.selectableByTime()
-                .filter(segment -> !segment.first().time().isAfter(moment))
-                .map(segment ->
-                        segment.last().time().isBefore(moment) ? segment.last().time() : moment)
+                .filter(segment -> !segment.firstTime().isAfter(moment))
+                .map(segment -> segment.spans(moment) ? moment : segment.lastTime())
                 .max(Comparator.naturalOrder());
     }
 
@@ -136,8 +135,7 @@ public final class BackupFolder {
                 oldestTime(),
                 latestTime(),
                 timeline.exactSegments()
-                        .map(exact -> new BackupState.Moment(
-                                exact.file().name(), exact.last().time()))
+                        .map(exact -> new BackupState.Moment(exact.file().name(), exact.lastTime()))
                         .toList(),
                 gaps(),
                 totalBytes(),
@@ -152,13 +150,11 @@ public final class BackupFolder {
 
     /** The time of the oldest restorable moment, ignoring the named moments before key losses, which may be kept far longer. */
     public Optional<Instant> oldestTime() {
-        return timeline.selectableByTime()
-                .map(segment -> segment.first().time())
-                .min(Comparator.naturalOrder());
+        return timeline.selectableByTime().map(Segment::firstTime).min(Comparator.naturalOrder());
     }
 
     public Optional<Instant> latestTime() {
-        return timeline.latest().map(segment -> segment.last().time());
+        return timeline.latest().map(Segment::lastTime);
     }
 
     /**
@@ -168,12 +164,12 @@ public final class BackupFolder {
     public Optional<Instant> latestTimeOfSession(FileId sessionId) {
         return timeline.lastPeriodic()
                 .filter(segment -> segment.file().id().tag().equals(sessionId.tag()))
-                .map(segment -> segment.last().time());
+                .map(Segment::lastTime);
     }
 
     /** Oldest first. */
     public List<NamedMoment> namedMoments() {
-        List<Timeline.Segment> pinned = Retention.pinned(timeline);
+        List<Segment> pinned = Retention.pinned(timeline);
         return timeline.namedSegments().stream()
                 .map(segment -> new NamedMoment(
                         timeline.uniqueName(segment),
@@ -189,13 +185,11 @@ public final class BackupFolder {
      */
     public Optional<RecordedMoment> findLastMoment(BiPredicate<RecordedMoment, List<BackupRun>> condition)
             throws IOException {
-        List<Timeline.Segment> segments = timeline.periodicSegments();
-        for (int i = segments.size() - 1; i >= 0; i--) {
-            Timeline.Segment segment = segments.get(i);
+        for (Segment segment : timeline.periodicSegments().reversed()) {
             if (condition.test(segment.first(), segment.runs())) {
-                return segment.readMoments().stream()
+                return segment.readMoments().reversed().stream()
                         .filter(moment -> condition.test(moment, segment.runs()))
-                        .reduce((earlier, later) -> later);
+                        .findFirst();
             }
         }
         return Optional.empty();
@@ -206,9 +200,8 @@ public final class BackupFolder {
      * back.
      */
     public Optional<RecordedMoment> momentOrEarlier(Instant time, long keys) throws IOException {
-        for (Timeline.Segment segment : timeline.periodicSegments()) {
-            if (!time.isBefore(segment.first().time())
-                    && !time.isAfter(segment.last().time())) {
+        for (Segment segment : timeline.periodicSegments()) {
+            if (segment.spans(time)) {
                 for (RecordedMoment moment : segment.readMoments()) {
                     if (moment.time().equals(time) && moment.keyCount() == keys) {
                         return Optional.of(moment);
@@ -216,7 +209,7 @@ public final class BackupFolder {
                 }
             }
         }
-        return findLastMoment((moment, runs) -> !moment.time().isAfter(time));
+        return findLastMoment((moment, _) -> !moment.time().isAfter(time));
     }
 
     /**
@@ -226,15 +219,12 @@ public final class BackupFolder {
      */
     public void replay(Instant since, Instant unsampledSince, int stride, Consumer<RecordedMoment> consumer)
             throws IOException {
-        for (Timeline.Segment segment : timeline.periodicSegments()) {
-            Instant first = segment.first().time().isBefore(since)
-                    ? since
-                    : segment.first().time();
-            Instant last = segment.last().time();
-            if (!last.isBefore(since)) {
-                segment.file().readSampled(last.isBefore(unsampledSince) ? stride : 1).moments().stream()
+        for (Segment segment : timeline.periodicSegments()) {
+            if (!segment.lastTime().isBefore(since)) {
+                int fileStride = segment.lastTime().isBefore(unsampledSince) ? stride : 1;
+                segment.file().readSampled(fileStride).moments().stream()
                         .filter(moment ->
-                                !moment.time().isBefore(first) && !moment.time().isAfter(last))
+                                segment.spans(moment.time()) && !moment.time().isBefore(since))
                         .forEach(consumer);
             }
         }
@@ -242,16 +232,12 @@ public final class BackupFolder {
 
     /** The runs that the latest restorable periodic moment needs. */
     public List<Path> latestRuns() {
-        return timeline.lastPeriodic().stream()
-                .flatMap(segment -> segment.runs().stream())
-                .map(BackupRun::folder)
-                .toList();
+        return timeline.latestRuns().stream().map(BackupRun::folder).toList();
     }
 
     /** The size of the snapshots that the latest restorable periodic moment needs, uncompressed. */
     public long latestSnapshotBytes() {
-        return timeline.lastPeriodic().stream()
-                .flatMap(segment -> segment.runs().stream())
+        return timeline.latestRuns().stream()
                 .mapToLong(run -> run.bytesUpTo(run.startOffset()))
                 .sum();
     }
@@ -265,11 +251,11 @@ public final class BackupFolder {
     public List<Period> periods() {
         List<Period> periods = new ArrayList<>();
         List<BackupRun> periodRuns = List.of();
-        for (Timeline.Segment segment : timeline.periodicSegments()) {
+        for (Segment segment : timeline.periodicSegments()) {
             // A segment extends the period if no gap precedes it, and it shares a run with the period's first segment.
             // Sizes are filled in at the end.
             boolean continuesPeriod = segment.gapReason() == null && !Collections.disjoint(segment.runs(), periodRuns);
-            RecordedMoment first = continuesPeriod ? periods.remove(periods.size() - 1).first : segment.first();
+            RecordedMoment first = continuesPeriod ? periods.removeLast().first : segment.first();
             periods.add(new Period(first, segment.last(), 0));
             periodRuns = continuesPeriod ? periodRuns : segment.runs();
         }
@@ -284,14 +270,11 @@ public final class BackupFolder {
      */
     public List<Gap> gaps() {
         List<Gap> gaps = new ArrayList<>();
-        List<Timeline.Segment> segments = timeline.periodicSegments();
+        List<Segment> segments = timeline.periodicSegments();
         for (int i = 1; i < segments.size(); i++) {
             String reason = segments.get(i).gapReason();
             if (reason != null) {
-                gaps.add(new Gap(
-                        segments.get(i - 1).last().time(),
-                        segments.get(i).first().time(),
-                        reason));
+                gaps.add(new Gap(segments.get(i - 1).lastTime(), segments.get(i).firstTime(), reason));
             }
         }
         Instant lastTaken = lastMomentTime();
@@ -303,12 +286,8 @@ public final class BackupFolder {
 
     /** The time of the last periodic moment, restorable or not. */
     Instant lastMomentTime() {
-        return metadata.periodicMomentFiles.isEmpty()
-                ? Instant.EPOCH
-                : metadata.periodicMomentFiles
-                        .get(metadata.periodicMomentFiles.size() - 1)
-                        .last()
-                        .time();
+        List<MomentFile> files = metadata.periodicMomentFiles;
+        return files.isEmpty() ? Instant.EPOCH : files.getLast().last().time();
     }
 
     /** The runs whose index can be read, by shard and then oldest first. */
@@ -386,10 +365,9 @@ public final class BackupFolder {
             }
             for (BackupRun run : metadata.runs) {
                 try {
-                    runFiles.add(new ServerFiles(
-                            run.folder(),
-                            run.intactEndOffset() < 0 ? List.of() : run.filesUpTo(run.intactEndOffset(), onDamage),
-                            null));
+                    List<ServerFiles.Part> parts =
+                            run.hasUsableSnapshot() ? run.filesUpTo(run.intactEndOffset(), onDamage) : List.of();
+                    runFiles.add(new ServerFiles(run.folder(), parts, null));
                     Optional.ofNullable(run.manifestProblem()).ifPresent(warnings);
                 } catch (NoSuchFileException e) {
                     // as above
@@ -403,8 +381,9 @@ public final class BackupFolder {
 
     /** Fsyncs the files of the restorable moments. This view may include data that the writer has not fsynced yet. */
     public void force() throws IOException {
-        for (Timeline.Segment last : timeline.lastPeriodic().stream().toList()) {
-            PrivateFiles.force(last.file().path());
+        Optional<Segment> last = timeline.lastPeriodic();
+        if (last.isPresent()) {
+            Disk.forceFile(last.get().file().path());
         }
         for (BackupRun run : metadata.runs) {
             run.force();

@@ -39,10 +39,10 @@ record BackupHeader(
         Path file = folder.resolve(FILE_NAME);
         try {
             List<String> lines = ChecksummedText.readLines(file);
-            if (lines.isEmpty() || !lines.get(0).matches(FILE_NAME + " [1-9]\\d{0,8}")) {
+            if (lines.isEmpty() || !lines.getFirst().matches(FILE_NAME + " [1-9]\\d{0,8}")) {
                 throw new IllegalArgumentException("the first line is not '" + FILE_NAME + " " + FORMAT_VERSION + "'");
             }
-            int format = Integer.parseInt(lines.get(0).substring(FILE_NAME.length() + 1));
+            int format = Integer.parseInt(lines.getFirst().substring(FILE_NAME.length() + 1));
             if (format > FORMAT_VERSION) {
                 throw new OperatorNeededException(
                         Message.of("sync.backup.newer-format", folder, format, FORMAT_VERSION));

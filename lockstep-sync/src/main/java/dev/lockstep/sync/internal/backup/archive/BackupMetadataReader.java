@@ -69,8 +69,8 @@ final class BackupMetadataReader {
         // The header lists only files that already exist, and moments are stored before their writes. Reading in this
         // order therefore reports no false damage.
         this.header = BackupHeader.read(folder);
-        for (Map.Entry<FileId, Path> file :
-                listAndTrackIds(folder.resolve(MomentFile.PERIODIC_FOLDER), "").entrySet()) {
+        Path periodicFolder = folder.resolve(MomentFile.PERIODIC_FOLDER);
+        for (Map.Entry<FileId, Path> file : listAndTrackIds(periodicFolder, "").entrySet()) {
             readMoments(file.getValue(), file.getKey(), "", periodicMomentFiles);
         }
         for (Path file : PrivateFiles.list(folder.resolve(MomentFile.NAMED_FOLDER))) {
@@ -83,22 +83,22 @@ final class BackupMetadataReader {
         }
         for (Map.Entry<FileId, Path> shard :
                 FileId.listFiles(folder, BackupRun.SHARD_PREFIX).entrySet()) {
-            for (Map.Entry<FileId, Path> run :
-                    listAndTrackIds(shard.getValue(), BackupRun.RUN_PREFIX).entrySet()) {
-                readRun((int) shard.getKey().number(), run.getKey(), run.getValue());
-            }
-            new UnreadableSnapshot(shard.getValue())
-                    .describe()
-                    .ifPresent(message ->
-                            unreadableSnapshots.put((int) shard.getKey().number(), message));
+            readShard((int) shard.getKey().number(), shard.getValue());
         }
         if (periodicMomentFiles.isEmpty() && !namedMomentFiles.isEmpty()) {
-            damage.add(new DamagedPath(
-                    folder.resolve(MomentFile.PERIODIC_FOLDER),
-                    Message.of("sync.backup.restore-points-missing", folder.resolve(MomentFile.PERIODIC_FOLDER))));
+            Message message = Message.of("sync.backup.restore-points-missing", periodicFolder);
+            damage.add(new DamagedPath(periodicFolder, message));
         }
         checkRequiredFiles();
         dropPartialCopies();
+    }
+
+    private void readShard(int shard, Path shardFolder) throws IOException {
+        NavigableMap<FileId, Path> runFolders = listAndTrackIds(shardFolder, BackupRun.RUN_PREFIX);
+        for (Map.Entry<FileId, Path> run : runFolders.entrySet()) {
+            readRun(shard, run.getKey(), run.getValue());
+        }
+        new UnreadableSnapshot(shardFolder).describe().ifPresent(message -> unreadableSnapshots.put(shard, message));
     }
 
     /**
@@ -149,17 +149,17 @@ final class BackupMetadataReader {
         listAndTrackIds(run, RunIndex.PREFIX);
         List<BackupRun> parsedRuns = new ArrayList<>();
         List<DamagedPath> indexDamage = new ArrayList<>();
-        for (int i = indexPaths.size() - 1; i >= 0; i--) {
+        for (Path path : indexPaths.reversed()) {
             try {
-                RunIndex index = RunIndex.read(indexPaths.get(i));
+                RunIndex index = RunIndex.read(path);
                 if (parsedRuns.stream().noneMatch(later -> index.isContinuedBy(later.index()))) {
-                    parsedRuns.add(0, new BackupRun(shard, id, index, i == indexPaths.size() - 1, damagedFiles));
+                    boolean isNewest = path.equals(indexPaths.getLast());
+                    parsedRuns.addFirst(new BackupRun(shard, id, index, isNewest, damagedFiles));
                 }
             } catch (NoSuchFileException e) {
                 indexDamage.add(new DamagedPath(run, Message.of("sync.backup.file-missing", e.getFile())));
             } catch (IllegalArgumentException e) {
-                indexDamage.add(new DamagedPath(
-                        run, Message.of("sync.backup.file-damaged", indexPaths.get(i), Message.from(e))));
+                indexDamage.add(new DamagedPath(run, Message.of("sync.backup.file-damaged", path, Message.from(e))));
             }
         }
         if (!indexDamage.isEmpty() && !indexPaths.equals(RunIndex.listIndexFiles(run))) {
@@ -197,28 +197,20 @@ final class BackupMetadataReader {
             // Judged by modification time: the copy was made before the backup created or completed this file.
             if (PrivateFiles.wasCopiedWhileRunning(path, required.first(), required.last())) {
                 wasCopiedWhileRunning = true;
+            } else if (isIndex) {
+                Path run = Objects.requireNonNull(path.getParent());
+                damageByName.put(entry.getKey(), new DamagedPath(run, Message.of("sync.backup.run-missing", run)));
             } else {
-                damageByName.put(
-                        entry.getKey(),
-                        new DamagedPath(
-                                isIndex ? Objects.requireNonNull(path.getParent()) : path,
-                                isIndex
-                                        ? Message.of("sync.backup.run-missing", path.getParent())
-                                        : size == null
-                                                ? Message.of("sync.backup.file-missing", path)
-                                                : Message.of(
-                                                        "sync.backup.file-truncated",
-                                                        path,
-                                                        size,
-                                                        required.sizeBytes())));
+                Message message = size == null
+                        ? Message.of("sync.backup.file-missing", path)
+                        : Message.of("sync.backup.file-truncated", path, size, required.sizeBytes());
+                damageByName.put(entry.getKey(), new DamagedPath(path, message));
             }
         }
         if (!damageByName.isEmpty()) {
-            damageByName
-                    .keySet()
-                    .retainAll(BackupHeader.read(folder)
-                            .requiredFiles()
-                            .keySet()); // a running backup may have deleted them since
+            // A running backup may have deleted them since.
+            BackupHeader current = BackupHeader.read(folder);
+            damageByName.keySet().retainAll(current.requiredFiles().keySet());
         }
         Set<Path> reported = damage.stream().map(DamagedPath::path).collect(Collectors.toSet());
         damageByName.forEach((name, damaged) -> {

@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.backup.archive;
 
 import dev.lockstep.format.internal.file.DataFile;
 import dev.lockstep.format.internal.file.ServerFiles;
+import dev.lockstep.sync.internal.transfer.spool.Disk;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
@@ -20,11 +21,6 @@ import org.jspecify.annotations.Nullable;
 /**
  * A run of a backup, as read from disk: one shard's snapshot, followed by its gapless replication stream in increments. This class
  * determines up to which replication offset the run can be restored, and from which files. Immutable.
- *
- * <p>The run's <em>index</em> file lists its data files. A file is <em>closed</em> once the backup has finished it and recorded its size
- * and checksum in the index. Only the last increment may still be <em>open</em>. After each fsync the backup appends a <em>marker</em> line
- * ({@code EndMarker}) with the replication offset, the file length and a checksum, so that an open or damaged increment is usable up to a
- * marker. The older backup format 1 has no marker lines.
  *
  * <p>A run has two ends. If increments cover the offsets 100 to 200 and 200 to 300, and the second file is lost, then {@code end} is at 300
  * and {@code intactEnd} is at 200.
@@ -83,8 +79,6 @@ public final class BackupRun {
         }
         this.damage = firstDamage;
         this.end = lastFile().isClosed() ? lastFile().closedEnd() : findOpenIncrementEnd();
-        // Without damage, the whole run is intact. With a damaged snapshot, nothing is. Otherwise the run is intact up
-        // to the damage.
         if (damaged == null) {
             this.intactEnd = end;
         } else if (damaged.number() == 0) {
@@ -99,13 +93,15 @@ public final class BackupRun {
         EndMarker last = null;
         if (file.hasMarkers() && Files.exists(file.actualPath())) {
             last = verifyChecksums
-                    ? IncrementScanner.scanTo(file, validBytes(file), Long.MAX_VALUE)
-                            .lastMarker()
+                    ? IncrementScanner.lastVerifiedMarker(file, validBytes(file))
                     : EndMarker.findLast(file.uncompressedPath());
         }
-        return last != null && last.bytes() < validBytes(file)
-                ? last
-                : files.get(file.number() - 1).closedEnd();
+        return last != null && last.bytes() < validBytes(file) ? last : endBefore(file);
+    }
+
+    /** The end of the file before this increment. */
+    private EndMarker endBefore(RunFile increment) {
+        return index.files().get(increment.number() - 1).closedEnd();
     }
 
     /**
@@ -117,7 +113,7 @@ public final class BackupRun {
                 && Files.notExists(DataFile.compressedPath(file.uncompressedPath()))
                 && PrivateFiles.wasCopiedWhileRunning(
                         file.uncompressedPath(),
-                        index.files().get(file.number() - 1).closedEnd().time(),
+                        endBefore(file).time(),
                         file.closedEnd().time());
     }
 
@@ -135,26 +131,19 @@ public final class BackupRun {
         // Only an index of format 1 records how far the open increment was written; otherwise this is null.
         EndMarker indexed = index.openIncrementEnd();
         EndMarker marker = null;
-        if (size < 0
-                && Files.exists(openFile.actualPath())) { // it was closed and compressed after the index was copied
-            marker = IncrementScanner.scanTo(openFile, Long.MAX_VALUE, Long.MAX_VALUE)
-                    .lastMarker();
+        if (size < 0 && Files.exists(openFile.actualPath())) {
+            // It was closed and compressed after the index was copied.
+            marker = IncrementScanner.lastVerifiedMarker(openFile, Long.MAX_VALUE);
         } else if (openFile.hasMarkers()) {
             marker = EndMarker.findLast(openFile.uncompressedPath());
         } else if (indexed != null && indexed.bytes() <= size) {
-            // Increments of backup format 1 have no markers, so the index records their end.
             marker = indexed;
         } else if (size > 0) {
-            marker = IncrementScanner.scanTo(openFile, size, Long.MAX_VALUE).lastMarker();
+            marker = IncrementScanner.lastVerifiedMarker(openFile, size);
         }
-        EndMarker previousEnd = files.get(openFile.number() - 1).closedEnd();
-        return marker != null
-                ? marker
-                : new EndMarker(
-                        previousEnd.offset(),
-                        openFile.hasMarkers() ? previousEnd.database() : -1,
-                        previousEnd.time(),
-                        0);
+        EndMarker previous = endBefore(openFile);
+        int database = openFile.hasMarkers() ? previous.database() : EndMarker.UNKNOWN_DATABASE;
+        return marker != null ? marker : new EndMarker(previous.offset(), database, previous.time(), 0);
     }
 
     public Path folder() {
@@ -175,7 +164,7 @@ public final class BackupRun {
 
     /** The offset of its snapshot. */
     long startOffset() {
-        return files.get(0).startOffset();
+        return files.getFirst().startOffset();
     }
 
     EndMarker end() {
@@ -187,6 +176,10 @@ public final class BackupRun {
         return intactEnd == null ? -1 : intactEnd.offset();
     }
 
+    boolean hasUsableSnapshot() {
+        return intactEnd != null;
+    }
+
     /** When the backup last wrote to this run. */
     Instant writtenAt() {
         EndMarker indexed = index.openIncrementEnd();
@@ -196,7 +189,7 @@ public final class BackupRun {
     /** Whether any bytes of its snapshot are left. */
     boolean hasSnapshotFile() {
         try {
-            return Files.size(files.get(0).actualPath()) > 0;
+            return Files.size(files.getFirst().actualPath()) > 0;
         } catch (IOException e) {
             return false;
         }
@@ -213,17 +206,14 @@ public final class BackupRun {
         return damage;
     }
 
-    /**
-     * Whether the constructor cut the run short at an unfinished increment, because this folder is a copy that was made while the backup
-     * ran.
-     */
+    /** Whether the run ends early at an unfinished increment, because this folder was copied while the backup ran. */
     boolean wasCopiedWhileRunning() {
         return !files.equals(index.files());
     }
 
     /** Whether a writer can append to this run: no data is missing, and the run ends under one of these replication IDs. */
     public boolean canResume(Set<String> replicationIds) {
-        // To resume, the writer must know which database the stream has selected; -1 means unknown.
+        // To resume, the writer must know which database the stream has selected.
         boolean knowsDatabase = end.database() >= 0 && (index.openIncrementEnd() != null || !index.isFormat1());
         return isNewest
                 && damage == null
@@ -234,8 +224,6 @@ public final class BackupRun {
 
     /** Whether the run would contain the position if no file were damaged. */
     boolean containsIgnoringDamage(Position position) {
-        // The lineage is the run's sequence of replication IDs. A position is on it if the run had the position's ID
-        // at that offset.
         return position.offset() <= end.offset() && index.isOnLineage(position);
     }
 
@@ -294,10 +282,11 @@ public final class BackupRun {
             return null;
         }
         long size = PrivateFiles.size(manifest);
-        return size >= 0
-                        && size <= ChecksummedText.MAX_FILE_BYTES
-                        && ChecksummedText.readLines(manifest)
-                                .equals(index.manifestText().lines().toList())
+        boolean isIntact = size >= 0
+                && size <= ChecksummedText.MAX_FILE_BYTES
+                && ChecksummedText.readLines(manifest)
+                        .equals(index.manifestText().lines().toList());
+        return isIntact
                 ? null
                 : manifest + " is missing, or does not list the AOF files next to it. Restores are not affected. To"
                         + " start Redis from these files, first export them with 'lockstep restore --into', which"
@@ -312,10 +301,10 @@ public final class BackupRun {
         if (offset >= end.offset()) {
             return writtenAt();
         }
-        return (intactEnd != null && intactEnd.offset() == offset
-                        ? intactEnd
-                        : lastClosedFileEnd(marker -> marker.offset() <= offset))
-                .time();
+        if (intactEnd != null && intactEnd.offset() == offset) {
+            return intactEnd.time();
+        }
+        return lastClosedFileEnd(marker -> marker.offset() <= offset).time();
     }
 
     /** The last marker written at or before a time, or else the end of the snapshot. Reads at most one increment. */
@@ -339,11 +328,7 @@ public final class BackupRun {
                     ? IncrementScanner.scanTo(file, validBytes(file), offset).flush()
                     : null;
             if (flush != null) {
-                onFlush.accept(
-                        flush.command(),
-                        Objects.requireNonNullElse(
-                                flush.precedingMarker(),
-                                files.get(file.number() - 1).closedEnd()));
+                onFlush.accept(flush.command(), Objects.requireNonNullElse(flush.precedingMarker(), endBefore(file)));
                 return;
             }
         }
@@ -351,18 +336,18 @@ public final class BackupRun {
 
     /** The end marker of the last closed increment that meets the condition, or else the end of the snapshot. */
     private EndMarker lastClosedFileEnd(Predicate<EndMarker> condition) {
-        return files.stream()
-                .filter(file -> file.number() == 0
-                        || (file.isClosed() && file.hasMarkers() && condition.test(file.closedEnd())))
-                .reduce((earlier, later) -> later)
-                .orElseThrow()
-                .closedEnd();
+        for (RunFile file : files.reversed()) {
+            if (file.isClosed() && file.hasMarkers() && condition.test(file.closedEnd())) {
+                return file.closedEnd();
+            }
+        }
+        return files.getFirst().closedEnd();
     }
 
     /** Fsyncs the open increment. Its writer does so only shortly after a marker becomes visible to readers. */
     void force() throws IOException {
         if (!lastFile().isClosed() && end.bytes() > 0) {
-            PrivateFiles.force(lastFile().uncompressedPath());
+            Disk.forceFile(lastFile().uncompressedPath());
         }
     }
 }

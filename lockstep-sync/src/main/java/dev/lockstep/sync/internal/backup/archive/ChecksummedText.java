@@ -54,6 +54,15 @@ final class ChecksummedText {
         PrivateFiles.replaceAtomically(file, text + CHECKSUM_PREFIX + checksum(text) + "\n");
     }
 
+    /**
+     * Reads what {@link #write} has written.
+     *
+     * @throws IllegalArgumentException if the file is damaged
+     */
+    static List<String> read(Path file) throws IOException {
+        return verifyLines(readLines(file));
+    }
+
     /** Reads the lines, tolerating the line endings and byte order mark that an editor may have added. */
     static List<String> readLines(Path file) throws IOException {
         checkFileSize(Files.size(file));

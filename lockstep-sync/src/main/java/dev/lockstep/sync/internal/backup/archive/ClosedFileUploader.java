@@ -18,8 +18,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 import java.util.zip.Deflater;
 import java.util.zip.GZIPOutputStream;
 
@@ -38,7 +36,6 @@ public final class ClosedFileUploader {
     }
 
     private final Path folder;
-    private boolean hadSlowUpload;
     private final boolean compresses;
     private final List<String> command;
     private final Clock clock;
@@ -48,8 +45,8 @@ public final class ClosedFileUploader {
     /** The entries of the files seen in the current pass. All others are pruned from the log. */
     private final Set<String> currentEntries = new HashSet<>();
 
-    /** The upload progress that is stored in the folder: the latest time that the uploaded files can restore, and any current failure. */
     private UploadStatus status;
+    private boolean hadSlowUpload;
 
     /**
      * @param command the program and its leading arguments; empty to disable uploads
@@ -71,15 +68,8 @@ public final class ClosedFileUploader {
         String commandChecksum = ChecksummedText.checksum(String.join("\0", command));
         UploadStatus previous = UploadStatus.read(folder).orElse(null);
         boolean isSameCommand = previous != null && previous.commandChecksum().equals(commandChecksum);
-        // The stored status carries over only if the command is unchanged.
         this.status = previous != null && isSameCommand
-                ? new UploadStatus(
-                        commandChecksum,
-                        maxLag,
-                        previous.configuredAt(),
-                        previous.restorableUntil(),
-                        previous.failingSince(),
-                        previous.failure())
+                ? previous.withMaxLag(maxLag)
                 : new UploadStatus(commandChecksum, maxLag, clock.instant(), null, null, "");
         // A different command may upload to a new, empty destination.
         if ((previous == null || isSameCommand) && Files.exists(folder.resolve(UPLOAD_LOG_FILE))) {
@@ -120,9 +110,10 @@ public final class ClosedFileUploader {
             for (BackupRun run : backup.runs()) {
                 uploadIndex(run.index());
             }
-            for (MomentFile file : Stream.concat(
-                            closedMomentFiles.stream(), backup.metadata().namedMomentFiles.stream())
-                    .toList()) {
+            for (MomentFile file : closedMomentFiles) {
+                uploadOnce(file.path());
+            }
+            for (MomentFile file : backup.metadata().namedMomentFiles) {
                 uploadOnce(file.path());
             }
             // During a slow upload, the header may have been rewritten to list files that this pass has not uploaded.
@@ -136,11 +127,9 @@ public final class ClosedFileUploader {
             }
             throw e;
         }
-        // Record the latest time that the closed, and now uploaded, files can restore.
-        updateStatus(status.withSuccess(backup.timeline(BackupRun::containsInClosedFiles, closedMomentFiles)
-                .latest()
-                .map(segment -> segment.last().time())
-                .orElse(null)));
+        Timeline uploaded = backup.timeline(BackupRun::containsInClosedFiles, closedMomentFiles);
+        updateStatus(status.withSuccess(
+                uploaded.latest().map(Timeline.Segment::lastTime).orElse(null)));
         if (uploadedEntries.retainAll(currentEntries)) {
             saveUploadLog();
         }
@@ -229,6 +218,7 @@ public final class ClosedFileUploader {
     private void runUploadCommand(String name) throws IOException, InterruptedException {
         List<String> args = new ArrayList<>(command);
         args.add(name);
+        String invocation = command.getFirst() + " " + name;
         Process process = new ProcessBuilder(args)
                 .directory(folder.toFile())
                 .redirectOutput(ProcessBuilder.Redirect.DISCARD)
@@ -238,18 +228,15 @@ public final class ClosedFileUploader {
             process.getOutputStream().close();
             Duration waited = Duration.ZERO;
             Duration warningInterval = Collections.min(List.of(status.maxLag(), Duration.ofMinutes(10)));
-            while (waited.compareTo(COMMAND_TIMEOUT) < 0
-                    && !process.waitFor(warningInterval.toMillis(), TimeUnit.MILLISECONDS)) {
+            while (waited.compareTo(COMMAND_TIMEOUT) < 0 && !process.waitFor(warningInterval)) {
                 waited = waited.plus(warningInterval);
                 hadSlowUpload = true;
-                slowUploadListener.onSlowUpload("The upload command '" + command.get(0) + " " + name
-                        + "' has been running for "
+                slowUploadListener.onSlowUpload("The upload command '" + invocation + "' has been running for "
                         + waited.toSeconds()
                         + " s, and is blocking the upload of other files. It will be killed after six hours");
             }
             boolean ended = !process.isAlive();
             if (!ended || process.exitValue() != 0) {
-                String invocation = command.get(0) + " " + name;
                 Message failure = ended
                         ? Message.of("sync.upload.failed", invocation, process.exitValue())
                         : Message.of("sync.upload.timeout", invocation);

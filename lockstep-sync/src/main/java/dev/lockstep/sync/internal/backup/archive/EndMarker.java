@@ -12,18 +12,19 @@ import java.util.zip.ZipException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A checkpoint line in an incremental AOF file of a backup, between two commands or transactions. The writer appends one after each fsync,
+ * A marker line in an increment of a backup, between two commands or transactions. The writer appends one after each fsync,
  * so an open file, or any copy of it, shows how far it is complete, with a checksum up to there. Redis skips such lines. Immutable.
  *
  * <p>Format: {@code #END:offset database epochMillis filePosition fileCrc lineCrc}.
  *
  * @param offset the source's replication offset
- * @param database the database that the stream has selected there; -1 if unknown
+ * @param database the database that the stream has selected there, or {@link #UNKNOWN_DATABASE}
  * @param time when the backup wrote the marker
  * @param bytes the valid length of the file, including this line
  */
 record EndMarker(long offset, int database, Instant time, long bytes) {
     static final String PREFIX = "#END:";
+    static final int UNKNOWN_DATABASE = -1;
     private static final int MAX_LINE_BYTES = 128;
 
     /** Formats the marker for a file position, given the CRC-32C of the bytes before it. */

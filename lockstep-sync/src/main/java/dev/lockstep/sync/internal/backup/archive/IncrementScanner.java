@@ -15,8 +15,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Scans an increment of a backup for the file position of a replication offset, so that a restore knows where to stop reading. On the way
- * it verifies the <em>markers</em> ({@code EndMarker}): comment lines that the backup appends after each fsync, with the replication offset
- * and a checksum of all preceding bytes.
+ * it verifies the checksum of each {@link EndMarker}.
  */
 final class IncrementScanner {
     /* A unit is a command or a transaction, with any SELECT before it. It advances the offset by its length. Where the file differs from
@@ -53,15 +52,18 @@ final class IncrementScanner {
     record Flush(String command, long position, @Nullable EndMarker precedingMarker) {}
 
     private final RunFile file;
-    private final CheckedInputStream in;
     private long position;
     private long intactBytes;
     private @Nullable EndMarker lastMarker;
     private @Nullable Flush flush;
 
-    private IncrementScanner(RunFile file, InputStream in) {
+    private IncrementScanner(RunFile file) {
         this.file = file;
-        this.in = new CheckedInputStream(in, new CRC32C());
+    }
+
+    /** Scans so many bytes, up to any damage; null if no marker is verified. */
+    static @Nullable EndMarker lastVerifiedMarker(RunFile file, long lengthBytes) throws IOException {
+        return scanTo(file, lengthBytes, Long.MAX_VALUE).lastMarker();
     }
 
     /** @param lengthBytes the valid length of the file */
@@ -71,28 +73,23 @@ final class IncrementScanner {
 
     /** @param until the scan also stops before the first marker written after this time */
     static Result scanTo(RunFile file, long lengthBytes, long offset, Instant until) throws IOException {
-        IncrementScanner scan = null;
+        IncrementScanner scan = new IncrementScanner(file);
         try (InputStream in = DataFile.openStream(file.uncompressedPath())) {
-            scan = new IncrementScanner(file, in);
-            scan.find(lengthBytes, offset, until);
-            return new Result(scan.intactBytes, scan.lastMarker, null, scan.flushInIntactPart());
+            scan.find(new CheckedInputStream(in, new CRC32C()), lengthBytes, offset, until);
+            return scan.result(/* damage= */ null);
         } catch (IllegalArgumentException | EOFException | ZipException e) {
-            long intactBytes = scan == null ? 0 : scan.intactBytes;
-            return new Result(
-                    intactBytes,
-                    scan == null ? null : scan.lastMarker,
-                    file.actualPath() + " is damaged after byte " + intactBytes + ": "
-                            + (e instanceof EOFException ? "unexpected end of file inside a command" : e.getMessage()),
-                    scan == null ? null : scan.flushInIntactPart());
+            String reason = e instanceof EOFException ? "unexpected end of file inside a command" : e.getMessage();
+            return scan.result(file.actualPath() + " is damaged after byte " + scan.intactBytes + ": " + reason);
         }
     }
 
-    private @Nullable Flush flushInIntactPart() {
-        return flush != null && flush.position < intactBytes ? flush : null;
+    private Result result(@Nullable String damage) {
+        boolean hasIntactFlush = flush != null && flush.position < intactBytes;
+        return new Result(intactBytes, lastMarker, damage, hasIntactFlush ? flush : null);
     }
 
     /** Reads up to the first marker at or after {@code targetOffset}. A unit counts as intact only once a later marker has verified it. */
-    private void find(long lengthBytes, long targetOffset, Instant until) throws IOException {
+    private void find(CheckedInputStream in, long lengthBytes, long targetOffset, Instant until) throws IOException {
         // The file position after the last unit that ends at or before targetOffset.
         long lastUnitEndPosition = 0;
         long offset = file.startOffset();
@@ -102,7 +99,7 @@ final class IncrementScanner {
         while (position < lengthBytes) {
             long lineStart = position;
             long crc = in.getChecksum().getValue();
-            String line = readLine();
+            String line = readLine(in);
             if (line.startsWith(EndMarker.PREFIX)) {
                 EndMarker marker = EndMarker.parse(line, lineStart, OptionalLong.of(crc));
                 if (marker.time().isAfter(until)) {
@@ -116,7 +113,7 @@ final class IncrementScanner {
             } else if (line.startsWith(OFFSET_PREFIX)) {
                 statedOffset = ChecksummedText.parseNumber(line.substring(OFFSET_PREFIX.length()));
             } else if (!line.startsWith("#")) {
-                String name = skipCommand(parseLength(line, '*'));
+                String name = skipCommand(in, parseLength(line, '*'));
                 if (flush == null && (name.equalsIgnoreCase("FLUSHALL") || name.equalsIgnoreCase("FLUSHDB"))) {
                     flush = new Flush(name.toUpperCase(Locale.ROOT), lineStart, lastMarker);
                 }
@@ -133,7 +130,7 @@ final class IncrementScanner {
                 // marker without database or time.
                 if (!file.hasMarkers()) {
                     intactBytes = lastUnitEndPosition;
-                    lastMarker = new EndMarker(offset, -1, Instant.EPOCH, position);
+                    lastMarker = new EndMarker(offset, EndMarker.UNKNOWN_DATABASE, Instant.EPOCH, position);
                     if (offset > targetOffset) {
                         return;
                     }
@@ -146,17 +143,17 @@ final class IncrementScanner {
     }
 
     /** Skips a command, and returns its name, or an empty string if that is longer than FLUSHALL. */
-    private String skipCommand(long argCount) throws IOException {
+    private String skipCommand(InputStream in, long argCount) throws IOException {
         String name = "";
         for (long i = 0; i < argCount; i++) {
-            long length = parseLength(readLine(), '$');
+            long length = parseLength(readLine(in), '$');
             if (i == 0 && length <= "FLUSHALL".length()) {
                 name = new String(in.readNBytes((int) length), StandardCharsets.ISO_8859_1);
             } else {
                 in.skipNBytes(length);
             }
             position += length;
-            if (!readLine().isEmpty()) {
+            if (!readLine(in).isEmpty()) {
                 throw new IllegalArgumentException("an argument is longer than its declared length");
             }
         }
@@ -170,7 +167,7 @@ final class IncrementScanner {
         return ChecksummedText.parseNumber(line.substring(1));
     }
 
-    private String readLine() throws IOException {
+    private String readLine(InputStream in) throws IOException {
         StringBuilder line = new StringBuilder();
         for (int next = in.read(); next != '\n'; next = in.read()) {
             if (next < 0 || line.length() > MAX_LINE_BYTES) {

@@ -42,8 +42,7 @@ final class KeySample {
         KeySample sample = new KeySample(livesUntil);
         for (int shard = 0; shard < segment.runs().size(); shard++) {
             BackupRun run = segment.runs().get(shard);
-            try (VerifiedServerData data =
-                    read(run, segment.last().positions().get(shard).offset())) {
+            try (VerifiedServerData data = read(run, segment.last().offsetOf(shard))) {
                 for (VerifiedFile file : data.files()) {
                     sample.addSnapshot(file);
                     sample.applyCommands(file);
@@ -54,8 +53,8 @@ final class KeySample {
     }
 
     private static VerifiedServerData read(BackupRun run, long offset) throws IOException, InterruptedException {
-        VerifiedServerData data = new VerifiedServerData(
-                new ServerFiles(run.folder(), run.filesUpTo(offset, (file, damage) -> {}), null));
+        VerifiedServerData data =
+                new VerifiedServerData(new ServerFiles(run.folder(), run.filesUpTo(offset, (_, _) -> {}), null));
         try {
             data.verify(_ -> {});
             return data;
@@ -71,15 +70,18 @@ final class KeySample {
             return;
         }
         RdbSplitter snapshot = new RdbSplitter(file.snapshot());
-        for (RdbSplitter.Item item = snapshot.next();
-                item != RdbSplitter.Item.END && keys.size() < MAX_KEYS;
-                item = snapshot.next()) {
-            if (item == RdbSplitter.Item.KEY) {
-                update(
-                        currentKey(snapshot),
-                        snapshot.expireAtMillis() < 0 || snapshot.expireAtMillis() > livesUntilMillis);
-            }
+        while (keys.size() < MAX_KEYS && advanceToKey(snapshot)) {
+            update(currentKey(snapshot), snapshot.expireAtMillis() < 0 || snapshot.expireAtMillis() > livesUntilMillis);
         }
+    }
+
+    /** Returns false at the end of the snapshot. */
+    private static boolean advanceToKey(RdbSplitter snapshot) throws IOException, InterruptedException {
+        RdbSplitter.Item item = snapshot.next();
+        while (item != RdbSplitter.Item.KEY && item != RdbSplitter.Item.END) {
+            item = snapshot.next();
+        }
+        return item == RdbSplitter.Item.KEY;
     }
 
     private static DatabaseKey currentKey(RdbSplitter snapshot) {
@@ -133,10 +135,8 @@ final class KeySample {
             try (VerifiedServerData data = read(run, run.startOffset())) {
                 for (VerifiedFile file : data.files()) {
                     RdbSplitter snapshot = new RdbSplitter(file.snapshot());
-                    for (RdbSplitter.Item item = snapshot.next();
-                            item != RdbSplitter.Item.END;
-                            item = snapshot.next()) {
-                        if (item == RdbSplitter.Item.KEY && keys.contains(currentKey(snapshot)) && ++found >= minKeys) {
+                    while (advanceToKey(snapshot)) {
+                        if (keys.contains(currentKey(snapshot)) && ++found >= minKeys) {
                             return true;
                         }
                     }

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.backup.archive;
 
 import dev.lockstep.sync.LossCandidate;
+import dev.lockstep.sync.internal.backup.archive.Timeline.Segment;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.Comparator;
@@ -15,10 +16,7 @@ public final class KnownLosses {
 
     /** Describes the largest loss that the user has not released, and how to restore the moment before it. */
     public static Optional<String> describe(BackupFolder backup) {
-        return describe(backup.timeline());
-    }
-
-    static Optional<String> describe(Timeline timeline) {
+        Timeline timeline = backup.timeline();
         return timeline.latest()
                 .flatMap(latest -> namedLoss(timeline, latest.last()).or(() -> unnamedLoss(timeline, latest.last())));
     }
@@ -26,8 +24,7 @@ public final class KnownLosses {
     private static Optional<String> namedLoss(Timeline timeline, RecordedMoment latest) {
         return timeline.namedSegments().stream()
                 .filter(segment -> isOpenLoss(segment, latest))
-                .reduce((earlier, later) ->
-                        later.last().keyCount() >= earlier.last().keyCount() ? later : earlier)
+                .reduce(Segment::withMoreKeys)
                 .map(segment -> {
                     String name = timeline.uniqueName(segment);
                     return text(segment.last(), name, latest)
@@ -36,7 +33,7 @@ public final class KnownLosses {
                 });
     }
 
-    private static boolean isOpenLoss(Timeline.Segment segment, RecordedMoment latest) {
+    private static boolean isOpenLoss(Segment segment, RecordedMoment latest) {
         RecordedIncident incident = segment.file().incident();
         // New keys may make up for a sudden loss. But a slow decline that has reversed is most likely the daily cycle.
         return incident != null
@@ -66,7 +63,7 @@ public final class KnownLosses {
                 .map(moment -> text(moment, moment.time().toString(), latest));
     }
 
-    private static Stream<RecordedMoment> momentsOf(Timeline.Segment segment) {
+    private static Stream<RecordedMoment> momentsOf(Segment segment) {
         try {
             return segment.readMoments().stream();
         } catch (IOException e) {
@@ -79,12 +76,11 @@ public final class KnownLosses {
     }
 
     private static String text(RecordedMoment before, String name, RecordedMoment latest) {
-        return "The source has lost keys after " + before.time()
-                + (before.keyCount() < 0 || latest.keyCount() < 0
-                        ? ""
-                        : ", when it had " + RecordedIncident.formatCount(before.keyCount())
-                                + " keys; the latest restore point has "
-                                + RecordedIncident.formatCount(latest.keyCount()))
+        String counts = before.keyCount() < 0 || latest.keyCount() < 0
+                ? ""
+                : ", when it had " + RecordedIncident.formatCount(before.keyCount())
+                        + " keys; the latest restore point has " + RecordedIncident.formatCount(latest.keyCount());
+        return "The source has lost keys after " + before.time() + counts
                 + ". To restore the data before the loss, use restore --until " + name;
     }
 }

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.backup.archive;
 
+import dev.lockstep.sync.internal.backup.archive.RecordedMoment.ShardState;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.io.InputStream;
@@ -60,24 +61,15 @@ record MomentFile(
     static @Nullable MomentFile read(Path path, FileId id, String name) throws IOException {
         long sizeBytes = Files.size(path);
         ChecksummedText.checkFileSize(sizeBytes);
-        // Parse ever longer prefixes of the file until one contains the first moment.
-        LineParser parser = new LineParser(path, id);
-        for (long readBytes = INITIAL_READ_BYTES; parser.moments.isEmpty(); readBytes *= 8) {
-            parser = new LineParser(path, id);
-            for (Iterator<String> lines = completeLines(readLatin1(path, 0, Math.min(sizeBytes, readBytes)))
-                            .iterator();
-                    lines.hasNext() && parser.moments.isEmpty(); ) {
-                parser.parseLine(lines.next());
+        LineParser parser = parseFirstMoment(path, id, sizeBytes);
+        if (parser.moments.isEmpty()) {
+            if (id.isFormat1()) {
+                return null;
             }
-            if (parser.moments.isEmpty() && readBytes >= sizeBytes) {
-                if (id.isFormat1()) {
-                    return null;
-                }
-                throw new IllegalArgumentException(
-                        "the file contains no restore point"); // a writer creates it with its first moment
-            }
+            // A writer creates the file with its first moment.
+            throw new IllegalArgumentException("the file contains no restore point");
         }
-        RecordedMoment first = parser.moments.get(0);
+        RecordedMoment first = parser.moments.getFirst();
         // Parse the last moment from the file's tail, allowing 100 bytes per shard. The tail's first line may be
         // partial, and is skipped.
         long from = Math.max(
@@ -98,9 +90,24 @@ record MomentFile(
             // reading all lines, below, finds where the damage begins
         }
         Content content = readContent(path, id, sizeBytes, 1);
-        RecordedMoment last = content.moments.isEmpty() ? first : content.moments.get(content.moments.size() - 1);
+        RecordedMoment last = content.moments.isEmpty() ? first : content.moments.getLast();
         return new MomentFile(
                 path, id, name, parser.gapReason, parser.incident, first, last, completeBytes, content.damage);
+    }
+
+    /** Parses ever longer prefixes of the file, until one contains a moment or is the whole file. */
+    private static LineParser parseFirstMoment(Path path, FileId id, long sizeBytes) throws IOException {
+        for (long readBytes = INITIAL_READ_BYTES; ; readBytes *= 8) {
+            LineParser parser = new LineParser(path, id);
+            String prefix = readLatin1(path, 0, Math.min(sizeBytes, readBytes));
+            Iterator<String> lines = completeLines(prefix).iterator();
+            while (lines.hasNext() && parser.moments.isEmpty()) {
+                parser.parseLine(lines.next());
+            }
+            if (!parser.moments.isEmpty() || readBytes >= sizeBytes) {
+                return parser;
+            }
+        }
     }
 
     /** Reads all lines up to {@link #last}. */
@@ -117,25 +124,22 @@ record MomentFile(
         LineParser parser = new LineParser(path, id);
         try {
             int sinceHeader = 0;
-            for (Iterator<String> iterator =
-                            completeLines(readLatin1(path, 0, sizeBytes)).iterator();
-                    iterator.hasNext(); ) {
-                String line = iterator.next();
+            Iterator<String> lines =
+                    completeLines(readLatin1(path, 0, sizeBytes)).iterator();
+            while (lines.hasNext()) {
+                String line = lines.next();
                 if (!LineParser.isMoment(line)) {
                     sinceHeader = 0;
                     parser.parseLine(line);
-                } else if (sinceHeader++ % stride == 0 || !iterator.hasNext()) {
+                } else if (sinceHeader++ % stride == 0 || !lines.hasNext()) {
                     parser.parseLine(line);
                 }
             }
             return new Content(parser.moments, null);
         } catch (IllegalArgumentException e) {
-            return new Content(
-                    parser.moments,
-                    path + " is damaged"
-                            + (parser.moments.isEmpty()
-                                    ? ""
-                                    : " after " + parser.last().time()) + ": " + e.getMessage());
+            String where =
+                    parser.moments.isEmpty() ? "" : " after " + parser.last().time();
+            return new Content(parser.moments, path + " is damaged" + where + ": " + e.getMessage());
         }
     }
 
@@ -160,7 +164,7 @@ record MomentFile(
         private final String fileName;
         private final boolean haveChecksums;
         private final List<RecordedMoment> moments = new ArrayList<>();
-        private final List<RecordedMoment.ShardState> shards = new ArrayList<>();
+        private final List<ShardState> shards = new ArrayList<>();
         private boolean isAfterMoment;
         private @Nullable String gapReason;
         private @Nullable RecordedIncident incident;
@@ -190,7 +194,7 @@ record MomentFile(
                 }
                 String[] fields = ChecksummedText.splitFields(line, 3);
                 // A template: each moment line supplies the offset and the key count (-1 if unknown).
-                shards.add(new RecordedMoment.ShardState(new Position(fields[1], 0), ShardSlots.parse(fields[2]), -1));
+                shards.add(new ShardState(new Position(fields[1], 0), ShardSlots.parse(fields[2]), -1));
             } else if (line.startsWith(GAP_PREFIX)) {
                 gapReason = line.substring(GAP_PREFIX.length());
             } else if (line.startsWith(RecordedIncident.LINE_PREFIX)) {
@@ -205,14 +209,12 @@ record MomentFile(
                 throw new IllegalArgumentException("wrong number of offsets in a line: " + (fields.length - 1)
                         + "; expected one per shard (" + shards.size() + ")");
             }
-            List<RecordedMoment.ShardState> parts = new ArrayList<>();
-            for (RecordedMoment.ShardState template : shards) {
+            List<ShardState> parts = new ArrayList<>();
+            for (ShardState template : shards) {
                 String[] offsetAndKeys = fields[parts.size() + 1].split(":", 2);
-                parts.add(new RecordedMoment.ShardState(
-                        new Position(
-                                template.position().replicationId(), ChecksummedText.parseNumber(offsetAndKeys[0])),
-                        template.slots(),
-                        offsetAndKeys.length == 1 ? -1 : ChecksummedText.parseNumber(offsetAndKeys[1], 1L << 40)));
+                long offset = ChecksummedText.parseNumber(offsetAndKeys[0]);
+                long keys = offsetAndKeys.length == 1 ? -1 : ChecksummedText.parseNumber(offsetAndKeys[1], 1L << 40);
+                parts.add(new ShardState(new Position(template.replicationId(), offset), template.slots(), keys));
             }
             RecordedMoment moment = new RecordedMoment(ChecksummedText.parseTime(fields[0]), parts);
             if (!moments.isEmpty()

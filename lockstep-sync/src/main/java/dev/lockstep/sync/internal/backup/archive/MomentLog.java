@@ -1,11 +1,13 @@
 package dev.lockstep.sync.internal.backup.archive;
 
+import dev.lockstep.sync.internal.transfer.spool.Disk;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -76,21 +78,13 @@ public final class MomentLog {
         firstOpenId = archive.nextFileId(moment.time());
         Path next = PrivateFiles.createSubfolder(archive.folder().resolve(MomentFile.PERIODIC_FOLDER))
                 .resolve(firstOpenId.toString());
-        PrivateFiles.replaceAtomically(
-                next,
-                format(
-                        concat(
-                                pendingGapReason == null
-                                        ? List.of()
-                                        : List.of(MomentFile.GAP_PREFIX + pendingGapReason),
-                                moment.headerLines()),
-                        moment));
+        List<String> headerLines = new ArrayList<>(moment.headerLines());
+        if (pendingGapReason != null) {
+            headerLines.addFirst(MomentFile.GAP_PREFIX + pendingGapReason);
+        }
+        PrivateFiles.replaceAtomically(next, format(headerLines, moment));
         currentFile = next;
         appendedBytes = 0;
-    }
-
-    private static List<String> concat(List<String> first, List<String> lines) {
-        return Stream.concat(first.stream(), lines.stream()).toList();
     }
 
     private static String format(List<String> headerLines, RecordedMoment moment) {
@@ -107,7 +101,7 @@ public final class MomentLog {
             // Advance past the closed file's ID. An ID's number normally jumps to the given time, so passing EPOCH
             // increases it by exactly one.
             firstOpenId = firstOpenId.next(Instant.EPOCH);
-            PrivateFiles.force(closing);
+            Disk.forceFile(closing);
         }
     }
 
@@ -139,8 +133,9 @@ public final class MomentLog {
             throws IOException {
         Path file = PrivateFiles.createSubfolder(backup.resolve(MomentFile.NAMED_FOLDER))
                 .resolve(name + "@" + FileId.withRandomTag(moment.time().getEpochSecond()));
-        PrivateFiles.replaceAtomically(
-                file, format(concat(incident == null ? List.of() : incident.toLines(), moment.headerLines()), moment));
+        List<String> headerLines = new ArrayList<>(incident == null ? List.of() : incident.toLines());
+        headerLines.addAll(moment.headerLines());
+        PrivateFiles.replaceAtomically(file, format(headerLines, moment));
         return file;
     }
 }

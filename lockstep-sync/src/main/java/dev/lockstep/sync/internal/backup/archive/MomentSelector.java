@@ -1,8 +1,11 @@
 package dev.lockstep.sync.internal.backup.archive;
 
 import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.file.ServerFiles;
 import dev.lockstep.format.internal.key.SlotSets;
 import dev.lockstep.sync.LossCandidate;
+import dev.lockstep.sync.internal.backup.archive.Timeline.Segment;
+import dev.lockstep.topology.Position;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.Plural;
 import java.io.IOException;
@@ -18,10 +21,10 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.StringJoiner;
 import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -29,21 +32,18 @@ import org.jspecify.annotations.Nullable;
  * Selects the moment of a backup to restore: the latest, or by time or name. Each method throws {@link OperatorNeededException} if the
  * backup lacks the moment; the message names the nearest ones. Immutable.
  *
- * <p>Periodic moments have an empty name. A salvage is the fallback that restores each shard separately, as
- * far as its data goes.
+ * <p>If the user allows it, a {@link Salvage} stands in for a missing moment: it restores each shard as far as its data goes.
  */
 public final class MomentSelector {
     private static final String SALVAGE_HINT =
             ". As a last resort, --salvage restores as much of each shard as possible";
 
     private final BackupFolder backup;
-    /** The backup's restorable moments, grouped into segments. */
     private final Timeline timeline;
-
     private final boolean allowsSalvage;
 
     /** A restorable moment and its segment. */
-    private record Match(Timeline.Segment segment, RecordedMoment moment) {}
+    private record Match(Segment segment, RecordedMoment moment) {}
 
     /** The backup lacks the moment, and a salvage may stand in for it. */
     private static final class MomentMissingException extends Exception {
@@ -58,7 +58,6 @@ public final class MomentSelector {
         RestorePoint run() throws IOException, MomentMissingException;
     }
 
-    /** @param allowsSalvage whether to fall back to restoring each shard as far as its data goes */
     public MomentSelector(BackupFolder backup, boolean allowsSalvage) {
         this.backup = backup;
         this.timeline = backup.timeline();
@@ -71,13 +70,14 @@ public final class MomentSelector {
      */
     public RestorePoint select(Function<MomentSelector, RestorePoint> choice) {
         RestorePoint point = choice.apply(this);
-        List<Path> damagedFiles = new ArrayList<>();
-        for (RestorePoint.Shard shard : allowsSalvage ? point.shards() : List.<RestorePoint.Shard>of()) {
-            shard.files().parts().stream()
-                    .filter(part ->
-                            !backup.metadata().damagedFiles.contains(part.path()) && RunFile.failsChecksum(part))
-                    .forEach(part -> damagedFiles.add(part.path()));
+        if (!allowsSalvage) {
+            return point;
         }
+        List<Path> damagedFiles = point.shards().stream()
+                .flatMap(shard -> shard.files().parts().stream())
+                .filter(part -> !backup.metadata().damagedFiles.contains(part.path()) && RunFile.failsChecksum(part))
+                .map(ServerFiles.Part::path)
+                .toList();
         return damagedFiles.isEmpty()
                 ? point
                 : new MomentSelector(backup.withDamaged(damagedFiles), true).select(choice);
@@ -87,7 +87,7 @@ public final class MomentSelector {
     public RestorePoint latest() {
         RestorePoint latest = latestDespiteLoss();
         Optional<String> stale = StaleMarkerFile.read(backup.folder()).map(reason -> "The backup is stale: " + reason);
-        String reasons = Stream.concat(stale.stream(), KnownLosses.describe(timeline).stream())
+        String reasons = Stream.concat(stale.stream(), KnownLosses.describe(backup).stream())
                 .collect(Collectors.joining(". "));
         if (!reasons.isEmpty()) {
             throw new OperatorNeededException(reasons + ". To restore the latest restore point, " + latest.time()
@@ -98,22 +98,22 @@ public final class MomentSelector {
 
     /** The latest moment. It is refused if damage may hide a later one. */
     public RestorePoint latestDespiteLoss() {
-        return latest(true);
+        return latest(/* warnsOfDamage= */ true);
     }
 
     /** As {@link #latestDespiteLoss}, for a caller that reports all damage itself, and needs no warning of it. */
     public RestorePoint latestForCheck() {
-        return latest(false);
+        return latest(/* warnsOfDamage= */ false);
     }
 
     private RestorePoint latest(boolean warnsOfDamage) {
         return searchOrSalvage(Instant.MAX, () -> {
-            Timeline.Segment lastSegment = timeline.latest()
+            Segment lastSegment = timeline.latest()
                     .orElseThrow(() -> missingMoment(
                             backup.damage().isEmpty() ? "has no restore point yet" : "has no complete restore point",
                             null,
                             List.of()));
-            Instant time = lastSegment.last().time();
+            Instant time = lastSegment.lastTime();
             if (mayDamageHideLaterMoment(lastSegment)) {
                 throw new MomentMissingException(errorPrefix("is damaged, and may have lost its latest restore points")
                         + "The latest usable restore point is " + time + ": select it with --until" + salvageHint());
@@ -135,9 +135,8 @@ public final class MomentSelector {
             }
             if (warnsOfDamage && !backup.damage().isEmpty()) {
                 warnings.add("The backup has damage that does not affect this restore point: "
-                        + backup.damage().get(0));
+                        + backup.damage().getFirst());
             }
-
             return toRestorePoint(new Match(lastSegment, lastSegment.last()), warnings);
         });
     }
@@ -146,16 +145,15 @@ public final class MomentSelector {
      * When the backup last recorded a moment, restorable or not, or stored a write. Writes shortly after the segment are ignored, since
      * writes normally reach the folder with some delay.
      */
-    private Instant lastActivityTime(Timeline.Segment lastSegment) {
-        return Stream.concat(
-                        Stream.of(backup.lastMomentTime()),
-                        backup.runs().stream()
-                                .filter(run -> lastSegment.runs().contains(run)
-                                        || mayHaveLaterWrites(run.shard(), run.id(), lastSegment))
-                                .filter(run -> !run.index().isFormat1())
-                                .map(BackupRun::writtenAt)
-                                .filter(time ->
-                                        time.isAfter(lastSegment.last().time().plus(MomentLimits.MAX_WRITE_DELAY))))
+    private Instant lastActivityTime(Segment lastSegment) {
+        Instant ignoredUntil = lastSegment.lastTime().plus(MomentLimits.MAX_WRITE_DELAY);
+        Stream<Instant> writeTimes = backup.runs().stream()
+                .filter(run ->
+                        lastSegment.runs().contains(run) || mayHaveLaterWrites(run.shard(), run.id(), lastSegment))
+                .filter(run -> !run.index().isFormat1())
+                .map(BackupRun::writtenAt)
+                .filter(ignoredUntil::isBefore);
+        return Stream.concat(Stream.of(backup.lastMomentTime()), writeTimes)
                 .max(Comparator.naturalOrder())
                 .orElseThrow();
     }
@@ -164,14 +162,12 @@ public final class MomentSelector {
      * Whether a later moment might be restorable without the damage. That is so if the header is damaged, if ignoring damaged data files
      * yields another latest moment, or if the damage is in a run or moment file that may hold later data.
      */
-    private boolean mayDamageHideLaterMoment(Timeline.Segment lastSegment) throws IOException {
+    private boolean mayDamageHideLaterMoment(Segment lastSegment) throws IOException {
         if (backup.damage().isEmpty()) {
             return false;
         }
-        Timeline.Segment latestIfUndamaged = backup.timeline(
-                        BackupRun::containsIgnoringDamage, backup.metadata().periodicMomentFiles)
-                .latest()
-                .orElse(lastSegment);
+        Timeline undamaged = backup.timeline(BackupRun::containsIgnoringDamage, backup.metadata().periodicMomentFiles);
+        Segment latestIfUndamaged = undamaged.latest().orElse(lastSegment);
         if (backup.header().damage() != null || !latestIfUndamaged.last().equals(lastSegment.last())) {
             return true;
         }
@@ -186,7 +182,7 @@ public final class MomentSelector {
             // periodic moment file matters unless it is older than the last usable file.
             boolean hides;
             if (shard != null && id != null) {
-                hides = backup.lastMomentTime().isAfter(lastSegment.last().time())
+                hides = backup.lastMomentTime().isAfter(lastSegment.lastTime())
                         && mayHaveLaterWrites((int) shard.number(), id, lastSegment);
             } else {
                 hides = topFolder.equals(MomentFile.PERIODIC_FOLDER) && (id == null || id.compareTo(file.id()) >= 0);
@@ -202,7 +198,7 @@ public final class MomentSelector {
      * Whether a run may contain writes that came after a segment: the run is at least as new as the segment's run of the same shard. If the
      * segment lacks that shard, any of its runs is used for the comparison. Run IDs sort by creation.
      */
-    private static boolean mayHaveLaterWrites(int shard, FileId runId, Timeline.Segment segment) {
+    private static boolean mayHaveLaterWrites(int shard, FileId runId, Segment segment) {
         boolean hasShard = segment.runs().stream().anyMatch(required -> required.shard() == shard);
         return segment.runs().stream()
                 .anyMatch(required -> (!hasShard || required.shard() == shard) && runId.compareTo(required.id()) >= 0);
@@ -218,20 +214,12 @@ public final class MomentSelector {
         return searchOrSalvage(time, () -> {
             List<Match> matches = new ArrayList<>();
             List<Instant> nearbyTimes = new ArrayList<>();
-            for (Timeline.Segment covering : segmentsAt(time)) {
+            for (Segment covering : segmentsAt(time)) {
                 List<RecordedMoment> moments = covering.readMoments();
                 moments.forEach(moment -> nearbyTimes.add(moment.time()));
-                // A damaged line has ended the file's readable moments before the requested time.
-                if (moments.isEmpty()
-                        || (time.isAfter(nearbyTimes.getLast())
-                                && moments.getLast()
-                                        .time()
-                                        .isBefore(covering.last().time()))) {
-                    throw missingMoment(
-                            "has no restore point at " + time + ". "
-                                    + covering.file().readAll().damage(),
-                            time,
-                            nearbyTimes);
+                if (moments.isEmpty() || isCutShortBefore(time, covering, moments.getLast())) {
+                    String damage = covering.file().readAll().damage();
+                    throw missingMoment("has no restore point at " + time + ". " + damage, time, nearbyTimes);
                 }
                 moments.stream()
                         .filter(moment -> !moment.time().isAfter(time))
@@ -240,10 +228,10 @@ public final class MomentSelector {
             }
             // Unless the time is ambiguous, prefer an exact moment that is at least as close to it.
             if (matches.size() < 2) {
-                Instant since = matches.isEmpty() ? time : matches.get(0).moment.time();
+                Instant since = matches.isEmpty() ? time : matches.getFirst().moment.time();
                 timeline.exactSegments()
-                        .filter(segment -> !segment.last().time().isBefore(since)
-                                && !segment.last().time().isAfter(time))
+                        .filter(segment -> !segment.lastTime().isBefore(since)
+                                && !segment.lastTime().isAfter(time))
                         .forEach(segment -> {
                             matches.clear();
                             matches.add(new Match(segment, segment.last()));
@@ -255,9 +243,8 @@ public final class MomentSelector {
             Match chosen = selectOccurrence(matches, time.toString(), occurrence);
             // A periodic moment is taken at most MAX_LEAD before each full second. An older match means that the
             // moment for the requested second was not taken in time.
-            if (chosen.moment
-                    .time()
-                    .isBefore(time.truncatedTo(ChronoUnit.SECONDS).minus(MomentLimits.MAX_LEAD))) {
+            Instant earliest = time.truncatedTo(ChronoUnit.SECONDS).minus(MomentLimits.MAX_LEAD);
+            if (chosen.moment.time().isBefore(earliest)) {
                 throw missingMoment(
                         "has no restore point at " + time + ", because recording was delayed at that time",
                         time,
@@ -265,6 +252,11 @@ public final class MomentSelector {
             }
             return toRestorePoint(chosen, List.of());
         });
+    }
+
+    /** Whether a damaged line ends the segment's readable moments before the time. */
+    private static boolean isCutShortBefore(Instant time, Segment segment, RecordedMoment lastReadable) {
+        return lastReadable.time().isBefore(time) && lastReadable.time().isBefore(segment.lastTime());
     }
 
     private String describeGapAt(Instant time) {
@@ -276,17 +268,15 @@ public final class MomentSelector {
     }
 
     /** The segments that contain a time, including the interval up to a next segment that follows without a gap. */
-    private List<Timeline.Segment> segmentsAt(Instant time) {
-        List<Timeline.Segment> segments = timeline.periodicSegments();
-        List<Timeline.Segment> result = new ArrayList<>();
+    private List<Segment> segmentsAt(Instant time) {
+        List<Segment> segments = timeline.periodicSegments();
+        List<Segment> result = new ArrayList<>();
         for (int i = 0; i < segments.size(); i++) {
-            Timeline.Segment next = i + 1 < segments.size() ? segments.get(i + 1) : null;
-            boolean extendsToNext = next != null
-                    && next.gapReason() == null
-                    && time.isBefore(next.first().time());
-            if (!time.isBefore(segments.get(i).first().time())
-                    && (extendsToNext || !time.isAfter(segments.get(i).last().time()))) {
-                result.add(segments.get(i));
+            Segment segment = segments.get(i);
+            Segment next = i + 1 < segments.size() ? segments.get(i + 1) : null;
+            boolean extendsToNext = next != null && next.gapReason() == null && time.isBefore(next.firstTime());
+            if (segment.spans(time) || (extendsToNext && !time.isBefore(segment.firstTime()))) {
+                result.add(segment);
             }
         }
         return result;
@@ -340,7 +330,7 @@ public final class MomentSelector {
      * Returns warnings if the chosen moment precedes a key loss whose start is uncertain. The backup then names several candidate moments.
      * Only a candidate of kind LAST is known to be right before the loss; PEAK is the last peak of the key count.
      */
-    private List<String> alternativeWarnings(Timeline.Segment chosen) throws IOException {
+    private List<String> alternativeWarnings(Segment chosen) throws IOException {
         RecordedIncident incident = chosen.file().incident();
         if (incident == null) {
             return List.of();
@@ -350,9 +340,8 @@ public final class MomentSelector {
             warnings.add("An older Lockstep version chose this restore point for having the most keys, so it may not be"
                     + " the last restore point before the data loss. The loss was detected at "
                     + incident.time()
-                    + backup.findLastMoment((moment, runs) -> moment.time().isBefore(incident.time()))
-                            .filter(moment ->
-                                    moment.time().isAfter(chosen.last().time()))
+                    + backup.findLastMoment((moment, _) -> moment.time().isBefore(incident.time()))
+                            .filter(moment -> moment.time().isAfter(chosen.lastTime()))
                             .map(moment -> ". The last restore point before that time has "
                                     + RecordedIncident.formatCount(moment.keyCount())
                                     + " keys; select it with --until "
@@ -364,12 +353,12 @@ public final class MomentSelector {
                     + RecordedIncident.formatCount(chosen.last().keyCount())
                     + " keys. If you know when the loss began, pass that time to --until");
         }
-        for (Timeline.Segment other : timeline.namedSegments()) {
+        for (Segment other : timeline.namedSegments()) {
             if (!other.equals(chosen)
                     && (incident.isSameLoss(other.file().incident())
                             || other.file().name().equals(chosen.file().name()))) {
                 warnings.add("Another restore point that may precede the loss is '" + timeline.uniqueName(other)
-                        + "' at " + other.last().time() + ", with "
+                        + "' at " + other.lastTime() + ", with "
                         + RecordedIncident.formatCount(other.last().keyCount()) + " keys");
             }
         }
@@ -381,24 +370,19 @@ public final class MomentSelector {
      * backups. An {@code occurrence} of 0 (not specified) is accepted only if all matches have the same replication positions.
      */
     private Match selectOccurrence(List<Match> matches, String requested, int occurrence) {
-        boolean haveSamePositions = matches.stream()
-                        .map(match -> match.moment.positions())
-                        .distinct()
-                        .count()
-                == 1;
+        List<Position> firstPositions = matches.getFirst().moment.positions();
+        boolean haveSamePositions =
+                matches.stream().allMatch(match -> match.moment.positions().equals(firstPositions));
         if (occurrence > matches.size() || (occurrence == 0 && !haveSamePositions)) {
-            throw new OperatorNeededException(errorPrefix(
-                            "has " + Plural.of(matches.size(), "restore point") + " matching " + requested)
-                    + "Choose one of the following (oldest first): "
-                    + IntStream.range(0, matches.size())
-                            .mapToObj(i -> "'" + requested + "#" + (i + 1) + "'"
-                                    + (matches.get(i).moment.keyCount() < 0
-                                            ? ""
-                                            : " with "
-                                                    + RecordedIncident.formatCount(matches.get(i)
-                                                            .moment
-                                                            .keyCount()) + " keys"))
-                            .collect(Collectors.joining(", or ")));
+            StringJoiner choices = new StringJoiner(", or ");
+            for (int i = 0; i < matches.size(); i++) {
+                long keys = matches.get(i).moment.keyCount();
+                String size = keys < 0 ? "" : " with " + RecordedIncident.formatCount(keys) + " keys";
+                choices.add("'" + requested + "#" + (i + 1) + "'" + size);
+            }
+            String problem = "has " + Plural.of(matches.size(), "restore point") + " matching " + requested;
+            throw new OperatorNeededException(
+                    errorPrefix(problem) + "Choose one of the following (oldest first): " + choices);
         }
         return matches.get(Math.max(0, occurrence - 1));
     }
@@ -435,10 +419,8 @@ public final class MomentSelector {
         BitSet uncoveredSlots = SlotSets.all();
         for (BackupRun run : match.segment.runs()) {
             RecordedMoment.ShardState shard = moment.shards().get(shards.size());
-            shards.add(RestorePoint.Shard.of(
-                    run,
-                    run.filesUpTo(shard.position().offset(), (path, text) -> damage.put(path, text)),
-                    shard.slots()));
+            List<ServerFiles.Part> parts = run.filesUpTo(shard.position().offset(), damage::put);
+            shards.add(RestorePoint.Shard.of(run, parts, shard.slots()));
             uncoveredSlots.andNot(shard.slots().all());
         }
         if (!damage.isEmpty()) {
@@ -453,10 +435,9 @@ public final class MomentSelector {
                             + " is damaged, and the keys in these slots will not be restored");
         }
         boolean isNamed = !file.name().isEmpty();
-        // The second argument says whether the moment is exact. The empty list means that no salvage has left anything
-        // out.
-        return new RestorePoint(
-                time, isNamed && file.incident() == null, isNamed ? file.name() : null, shards, warnings, List.of());
+        boolean isExact = isNamed && file.incident() == null;
+        String name = isNamed ? file.name() : null;
+        return new RestorePoint(time, isExact, name, shards, warnings, /* salvageLosses= */ List.of());
     }
 
     /** What to do about a moment whose files have turned out to be damaged. */
@@ -477,19 +458,15 @@ public final class MomentSelector {
     }
 
     private String salvageHint() {
-        return allowsSalvage
-                        || (backup.runs().isEmpty()
-                                && backup.metadata().unindexedRuns.isEmpty())
-                ? ""
-                : SALVAGE_HINT;
+        boolean hasNoRuns =
+                backup.runs().isEmpty() && backup.metadata().unindexedRuns.isEmpty();
+        return allowsSalvage || hasNoRuns ? "" : SALVAGE_HINT;
     }
 
     /** @param nearbyTimes times of moments inside segments; the timeline knows only each segment's first and last */
     private MomentMissingException missingMoment(String problem, @Nullable Instant time, List<Instant> nearbyTimes) {
         TreeSet<Instant> usable = new TreeSet<>(nearbyTimes);
-        timeline.selectableByTime()
-                .forEach(segment -> usable.addAll(
-                        List.of(segment.first().time(), segment.last().time())));
+        timeline.selectableByTime().forEach(segment -> usable.addAll(List.of(segment.firstTime(), segment.lastTime())));
         if (time == null || usable.isEmpty()) {
             return new MomentMissingException(errorPrefix(problem)
                     + "A restore point requires a complete snapshot of every shard" + salvageHint());

@@ -169,11 +169,6 @@ final class PrivateFiles {
         }
     }
 
-    /** Fsyncs a file. */
-    static void force(Path file) throws IOException {
-        Disk.forceFile(file);
-    }
-
     /** The name under which a backup lists and uploads a file. It has forward slashes on every system. */
     static String relativeName(Path folder, Path file) {
         return folder.relativize(file).toString().replace(folder.getFileSystem().getSeparator(), "/");

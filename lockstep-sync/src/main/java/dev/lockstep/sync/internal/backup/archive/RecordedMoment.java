@@ -12,7 +12,11 @@ import java.util.List;
 public record RecordedMoment(Instant time, List<RecordedMoment.ShardState> shards) {
 
     /** @param keyCount -1 if unknown, as in backup format 1 */
-    public record ShardState(Position position, ShardSlots slots, long keyCount) {}
+    public record ShardState(Position position, ShardSlots slots, long keyCount) {
+        public String replicationId() {
+            return position.replicationId();
+        }
+    }
 
     public RecordedMoment {
         shards = List.copyOf(shards);
@@ -22,8 +26,13 @@ public record RecordedMoment(Instant time, List<RecordedMoment.ShardState> shard
         return shards.stream().map(ShardState::position).toList();
     }
 
+    /** @param shard an index into {@link #shards} */
+    public long offsetOf(int shard) {
+        return shards.get(shard).position.offset();
+    }
+
     public List<String> replicationIds() {
-        return shards.stream().map(shard -> shard.position.replicationId()).toList();
+        return shards.stream().map(ShardState::replicationId).toList();
     }
 
     /** The total over all shards; -1 if unknown. */
@@ -36,7 +45,7 @@ public record RecordedMoment(Instant time, List<RecordedMoment.ShardState> shard
     /** The lines of a moment file that give each shard's replication ID and slots. Later moments share them until slots move. */
     List<String> headerLines() {
         return shards.stream()
-                .map(shard -> "shard " + shard.position.replicationId() + " " + shard.slots)
+                .map(shard -> "shard " + shard.replicationId() + " " + shard.slots)
                 .toList();
     }
 

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.backup.archive;
 
 import dev.lockstep.sync.LossCandidate;
+import dev.lockstep.sync.internal.backup.archive.Timeline.Segment;
 import dev.lockstep.topology.Message;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -41,9 +42,8 @@ public final class ReplacementDetector {
 
     private static Optional<Servers> read(Path folder) {
         try {
-            String[] fields = ChecksummedText.splitFields(
-                    String.join("", ChecksummedText.verifyLines(ChecksummedText.readLines(folder.resolve(FILE_NAME)))),
-                    2);
+            String line = String.join("", ChecksummedText.read(folder.resolve(FILE_NAME)));
+            String[] fields = ChecksummedText.splitFields(line, 2);
             return Optional.of(new Servers(parseIds(fields[0]), parseIds(fields[1])));
         } catch (IOException | IllegalArgumentException e) {
             return Optional.empty(); // a copy of the folder may lack the file
@@ -86,27 +86,31 @@ public final class ReplacementDetector {
             return;
         }
         if (Collections.disjoint(known.runIds, latest.runIds)) {
-            List<Timeline.Segment> segments = backup.timeline().periodicSegments();
-            int lastKnown = segments.size() - 1;
-            while (lastKnown >= 0
-                    && Collections.disjoint(
-                            known.replicationIds, segments.get(lastKnown).last().replicationIds())) {
-                lastKnown--;
-            }
-            for (int i = lastKnown; i >= 0 && i + 1 < segments.size(); i++) {
-                if (isReplaced(segments.get(i), segments.get(i + 1))) {
-                    pin(backup, segments.get(i), segments.get(i + 1).first().time(), warnings);
-                }
-            }
+            pinReplacements(backup, warnings);
         }
-        ChecksummedText.write(
-                backup.folder().resolve(FILE_NAME),
-                List.of(formatIds(latest.runIds) + " " + formatIds(latest.replicationIds)));
+        String line = formatIds(latest.runIds) + " " + formatIds(latest.replicationIds);
+        ChecksummedText.write(backup.folder().resolve(FILE_NAME), List.of(line));
         known = latest;
     }
 
-    private static boolean isReplaced(Timeline.Segment before, Timeline.Segment after)
+    /** Compares each segment with the next, from the last one that has a known replication ID. */
+    private void pinReplacements(BackupFolder backup, Consumer<String> warnings)
             throws IOException, InterruptedException {
+        List<Segment> segments = backup.timeline().periodicSegments();
+        int lastKnown = segments.size() - 1;
+        while (lastKnown >= 0
+                && Collections.disjoint(
+                        known.replicationIds, segments.get(lastKnown).last().replicationIds())) {
+            lastKnown--;
+        }
+        for (int i = lastKnown; i >= 0 && i + 1 < segments.size(); i++) {
+            if (isReplaced(segments.get(i), segments.get(i + 1))) {
+                pin(backup, segments.get(i), segments.get(i + 1).firstTime(), warnings);
+            }
+        }
+    }
+
+    private static boolean isReplaced(Segment before, Segment after) throws IOException, InterruptedException {
         // An empty restart is a loss of keys, which the key counts reveal.
         long keys = after.first().keyCount();
         boolean isEmptyRestart = keys <= RecordedIncident.SMALL_KEY_COUNT
@@ -117,21 +121,19 @@ public final class ReplacementDetector {
                         before.last().replicationIds(), after.first().replicationIds())) {
             return false;
         }
-        KeySample sample = KeySample.of(before, after.first().time());
+        KeySample sample = KeySample.of(before, after.firstTime());
         return sample.size() >= MIN_SAMPLE_KEYS && !sample.isFoundIn(after.runs(), sample.size() / SAME_DATA_DIVISOR);
     }
 
-    private static void pin(BackupFolder backup, Timeline.Segment before, Instant replacedAt, Consumer<String> warnings)
+    private static void pin(BackupFolder backup, Segment before, Instant replacedAt, Consumer<String> warnings)
             throws IOException {
         String name = MomentLog.timestampedName(RecordedIncident.BEFORE_REPLACEMENT_PREFIX, replacedAt);
         List<RecordedMoment> moments = before.readMoments();
         if (!moments.isEmpty() && !backup.hasMomentNamed(name)) {
-            MomentLog.addNamed(
-                    backup.folder(),
-                    name,
-                    moments.getLast(),
-                    new RecordedIncident(
-                            replacedAt, "A server with other keys has replaced the source", true, LossCandidate.LAST));
+            String description = "A server with other keys has replaced the source";
+            RecordedIncident incident =
+                    new RecordedIncident(replacedAt, description, /* lostMostKeys= */ true, LossCandidate.LAST);
+            MomentLog.addNamed(backup.folder(), name, moments.getLast(), incident);
             // The process may end before it next updates the marker.
             StaleMarkerFile.write(backup.folder(), staleReason(name));
             warnings.accept("The backup is stale: " + staleReason(name));

@@ -2,6 +2,8 @@ package dev.lockstep.sync.internal.backup.archive;
 
 import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.LossCandidate;
+import dev.lockstep.sync.internal.backup.archive.BackupHeader.RequiredFile;
+import dev.lockstep.sync.internal.backup.archive.Timeline.Segment;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,11 +23,6 @@ import java.util.stream.Stream;
 /**
  * Decides which moments and runs a backup keeps, and deletes the rest. It keeps the moments since a cutoff, the last moments of the
  * previous run, and the pinned moments. While no moment is restorable, it keeps everything. Immutable.
- *
- * <p>When the source loses keys (an <em>incident</em>), as by an accidental FLUSHALL, the backup also saves the preceding moment under a
- * name. The moments before the largest losses are <em>pinned</em>: they do not expire until the user releases them.
- *
- * <p>A named moment is a segment by itself.
  */
 public final class Retention {
     /**
@@ -53,12 +50,12 @@ public final class Retention {
     private Retention(BackupFolder backup, Instant cutoff) {
         this.backup = backup;
         Timeline timeline = backup.timeline();
-        List<Timeline.Segment> segments = timeline.periodicSegments();
-        List<Timeline.Segment> kept = new ArrayList<>(segmentsSincePreviousRun(segments));
+        List<Segment> segments = timeline.periodicSegments();
+        List<Segment> kept = new ArrayList<>(segmentsSincePreviousRun(segments));
         timeline.latest().ifPresent(kept::add);
         kept.addAll(pinned(timeline));
         Stream.concat(segments.stream(), timeline.namedSegments().stream())
-                .filter(segment -> !segment.last().time().isBefore(cutoff))
+                .filter(segment -> !segment.lastTime().isBefore(cutoff))
                 .forEach(kept::add);
 
         Set<Path> needed = kept.stream().map(segment -> segment.file().path()).collect(Collectors.toSet());
@@ -67,21 +64,18 @@ public final class Retention {
                 .filter(file -> segments.isEmpty()
                         || needed.contains(file.path())
                         || !file.last().time().isBefore(cutoff)
-                        || file.path()
-                                .equals(periodicFiles
-                                        .get(periodicFiles.size() - 1)
-                                        .path())) // it may be being written
+                        || file.path().equals(periodicFiles.getLast().path())) // it may be being written
                 .toList();
         kept.forEach(segment -> segment.runs().forEach(run -> keptRuns.add(run.folder())));
         // A run that no moment needs may still hold the last writes before a failure.
         backup.runs().stream()
                 .filter(run -> segments.isEmpty() || !run.writtenAt().isBefore(cutoff))
                 .forEach(run -> keptRuns.add(run.folder()));
-        timeline.lastPeriodic().ifPresent(last -> last.runs().forEach(this::keepPreviousRun));
+        timeline.latestRuns().forEach(this::keepPreviousRun);
     }
 
     /** The last segment whose runs differ from the latest segment's, and all after it. If there is none, only the latest. */
-    private static List<Timeline.Segment> segmentsSincePreviousRun(List<Timeline.Segment> segments) {
+    private static List<Segment> segmentsSincePreviousRun(List<Segment> segments) {
         int latest = segments.size() - 1;
         for (int from = latest - 1; from >= 0; from--) {
             if (!segments.get(from).runs().equals(segments.get(latest).runs())) {
@@ -91,12 +85,11 @@ public final class Retention {
         return segments.subList(Math.max(0, latest), segments.size());
     }
 
-    /** Keeps the shard's last earlier run that has a usable snapshot (an intact end offset of 0 or more). */
+    /** Keeps the shard's last earlier run that has a usable snapshot. */
     private void keepPreviousRun(BackupRun latest) {
         backup.runs().stream()
-                .filter(run -> run.shard() == latest.shard()
-                        && run.id().compareTo(latest.id()) < 0
-                        && run.intactEndOffset() >= 0)
+                .filter(run -> run.shard() == latest.shard() && run.id().compareTo(latest.id()) < 0)
+                .filter(BackupRun::hasUsableSnapshot)
                 .reduce((earlier, later) -> later)
                 .ifPresent(run -> keptRuns.add(run.folder()));
     }
@@ -110,18 +103,18 @@ public final class Retention {
      *
      * <p>The moments before the first and the last replacement of the source are pinned too, since the new server may have more keys.
      */
-    static List<Timeline.Segment> pinned(Timeline timeline) {
-        List<Timeline.Segment> replaced = beforeReplacements(timeline);
+    static List<Segment> pinned(Timeline timeline) {
+        List<Segment> replaced = beforeReplacements(timeline);
         return Stream.concat(
                         Stream.of(Precision.values()).flatMap(precision -> largestLoss(timeline, precision).stream()),
-                        replaced.isEmpty() ? Stream.empty() : Stream.of(replaced.get(0), replaced.getLast()))
+                        replaced.isEmpty() ? Stream.empty() : Stream.of(replaced.getFirst(), replaced.getLast()))
                 .flatMap(segment -> Stream.concat(Stream.of(segment), timeline.candidatesOfSameLoss(segment).stream()))
                 .distinct()
                 .toList();
     }
 
     /** The last moments of servers that another has replaced, unless the user has released them. Oldest first. */
-    static List<Timeline.Segment> beforeReplacements(Timeline timeline) {
+    static List<Segment> beforeReplacements(Timeline timeline) {
         return timeline.namedSegments().stream()
                 .filter(segment -> isBeforeReplacement(segment.file()) && mayBePinned(segment.file()))
                 .toList();
@@ -132,16 +125,15 @@ public final class Retention {
     }
 
     /** The moment with the highest key count among those that precede a loss of most keys, and that the user has not unpinned. */
-    private static Optional<Timeline.Segment> largestLoss(Timeline timeline, Precision minPrecision) {
+    private static Optional<Segment> largestLoss(Timeline timeline, Precision minPrecision) {
         return timeline.namedSegments().stream()
                 .filter(segment -> mayBePinned(segment.file())
                         && !isBeforeReplacement(segment.file())
                         && precision(timeline, segment).compareTo(minPrecision) <= 0)
-                .reduce((earlier, later) ->
-                        later.last().keyCount() >= earlier.last().keyCount() ? later : earlier);
+                .reduce(Segment::withMoreKeys);
     }
 
-    private static Precision precision(Timeline timeline, Timeline.Segment moment) {
+    private static Precision precision(Timeline timeline, Segment moment) {
         RecordedIncident incident = moment.file().incident();
         // LAST means that the moment is right before a sudden loss. Otherwise the spread of the candidate moments
         // gives the precision.
@@ -149,10 +141,10 @@ public final class Retention {
             return Precision.SECONDS;
         }
         List<Instant> times = timeline.candidatesOfSameLoss(moment).stream()
-                .map(segment -> segment.last().time())
+                .map(Segment::lastTime)
                 .toList();
         boolean isWithinAnHour =
-                times.size() > 1 && times.get(0).plus(Duration.ofHours(1)).isAfter(times.getLast());
+                times.size() > 1 && times.getFirst().plus(Duration.ofHours(1)).isAfter(times.getLast());
         return isWithinAnHour ? Precision.MINUTES : Precision.HOURS;
     }
 
@@ -219,18 +211,14 @@ public final class Retention {
         Set<Path> restorableNamedFiles = backup.timeline().namedSegments().stream()
                 .map(segment -> segment.file().path())
                 .collect(Collectors.toSet());
-        Map<String, BackupHeader.RequiredFile> requiredFiles = new HashMap<>();
+        Map<String, RequiredFile> requiredFiles = new HashMap<>();
         for (MomentFile file : upcoming.keptMomentFiles) {
             // A periodic (unnamed) file is listed once it is closed, and a named one once it is restorable.
-            if (file.name().isEmpty()
-                    ? file.id().compareTo(firstOpenId) < 0
-                    : restorableNamedFiles.contains(file.path())) {
-                requiredFiles.put(
-                        PrivateFiles.relativeName(backup.folder(), file.path()),
-                        new BackupHeader.RequiredFile(
-                                file.sizeBytes(),
-                                file.first().time(),
-                                file.last().time()));
+            boolean isClosed = file.id().compareTo(firstOpenId) < 0;
+            if (file.name().isEmpty() ? isClosed : restorableNamedFiles.contains(file.path())) {
+                RequiredFile required = new RequiredFile(
+                        file.sizeBytes(), file.first().time(), file.last().time());
+                requiredFiles.put(PrivateFiles.relativeName(backup.folder(), file.path()), required);
             }
         }
         for (BackupRun run : backup.runs()) {
@@ -238,13 +226,12 @@ public final class Retention {
                 RunIndex index = run.index();
                 requiredFiles.put(
                         PrivateFiles.relativeName(backup.folder(), index.uploadPath()),
-                        new BackupHeader.RequiredFile(0, index.startedAt(), index.startedAt()));
+                        new RequiredFile(0, index.startedAt(), index.startedAt()));
             }
         }
         // A missing file stays listed, and so reported, until its moments would have expired and the backup has newer
         // snapshots.
-        Instant oldestCurrentSnapshot = backup.timeline().lastPeriodic().stream()
-                .flatMap(last -> last.runs().stream())
+        Instant oldestCurrentSnapshot = backup.timeline().latestRuns().stream()
                 .map(run -> run.index().startedAt())
                 .min(Comparator.naturalOrder())
                 .orElse(Instant.EPOCH);
@@ -258,13 +245,11 @@ public final class Retention {
 
     /** The cutoffs after which one more run may expire, in order. */
     public static List<Instant> cutoffsBetween(BackupFolder backup, Instant from, Instant to) {
-        return Stream.concat(
-                        backup.runs().stream()
-                                .map(run -> run.writtenAt().plusMillis(1))
-                                .filter(time -> time.isAfter(from) && time.isBefore(to))
-                                .sorted(),
-                        Stream.of(to))
-                .toList();
+        Stream<Instant> cutoffs = backup.runs().stream()
+                .map(run -> run.writtenAt().plusMillis(1))
+                .filter(time -> time.isAfter(from) && time.isBefore(to))
+                .sorted();
+        return Stream.concat(cutoffs, Stream.of(to)).toList();
     }
 
     /**

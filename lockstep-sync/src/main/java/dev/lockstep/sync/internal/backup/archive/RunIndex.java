@@ -19,7 +19,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The index file of a backup run. The index lists these files with their replication offsets and checksums. Each process that resumes a run
+ * The index of a backup run, which lists the run's data files with their replication offsets and checksums. Each process that resumes a run
  * writes an index with a new name. Indexes of the older backup format 1 can still be read. Immutable.
  *
  * @param startedAt when the snapshot began to arrive
@@ -48,7 +48,7 @@ record RunIndex(
         files = List.copyOf(files);
         secretNames = Set.copyOf(secretNames);
         crcBySha256 = Map.copyOf(crcBySha256);
-        if (lineage.isEmpty() || files.isEmpty() || !files.get(0).isClosed()) {
+        if (lineage.isEmpty() || files.isEmpty() || !files.getFirst().isClosed()) {
             throw new IllegalArgumentException("the replication ID or the snapshot entry is missing");
         }
         for (int i = 1; i < files.size(); i++) {
@@ -95,10 +95,9 @@ record RunIndex(
                 case "closed" -> {
                     // closed NAME START_OFFSET END_OFFSET DATABASE EPOCH_MILLIS BYTES SHA256
                     String[] fields = ChecksummedText.splitFields(line, 8);
-                    files.add(parseFile(run, fields, files.size())
-                            .asClosed(
-                                    parseMarker(fields[3], fields[4], ChecksummedText.parseTime(fields[5]), fields[6]),
-                                    fields[7]));
+                    RunFile file = parseFile(run, fields, files.size());
+                    EndMarker end = parseMarker(fields[3], fields[4], ChecksummedText.parseTime(fields[5]), fields[6]);
+                    files.add(file.asClosed(end, fields[7]));
                 }
                 case "file-crc32c" -> {
                     String[] fields = ChecksummedText.splitFields(line, 3);
@@ -146,24 +145,15 @@ record RunIndex(
             for (Manifest.Entry entry :
                     Manifest.parse(manifest, Files.readAllBytes(manifest)).entries()) {
                 Map<String, String> pairs = entry.attributes();
-                RunFile file = RunFile.named(
-                        run,
-                        entry.file(),
-                        files.size(),
-                        ChecksummedText.parseNumber(pairs.getOrDefault("startoffset", "")));
+                long startOffset = ChecksummedText.parseNumber(pairs.getOrDefault("startoffset", ""));
+                RunFile file = RunFile.named(run, entry.file(), files.size(), startOffset);
                 String sha256 = pairs.get("sha256");
                 if (sha256 != null) {
-                    long offset = ChecksummedText.parseNumber(pairs.getOrDefault("endoffset", ""));
-                    int database = offset == recordedEnd.offset()
-                            ? recordedEnd.database()
-                            : 0; // only the last one is ever continued
-                    file = file.asClosed(
-                            new EndMarker(
-                                    offset,
-                                    database,
-                                    startedAt,
-                                    ChecksummedText.parseNumber(pairs.getOrDefault("size", ""))),
-                            sha256);
+                    long endOffset = ChecksummedText.parseNumber(pairs.getOrDefault("endoffset", ""));
+                    long size = ChecksummedText.parseNumber(pairs.getOrDefault("size", ""));
+                    // Only the last file is ever continued, so only its database matters.
+                    int database = endOffset == recordedEnd.offset() ? recordedEnd.database() : 0;
+                    file = file.asClosed(new EndMarker(endOffset, database, startedAt, size), sha256);
                 }
                 files.add(file);
             }
@@ -218,10 +208,10 @@ record RunIndex(
      */
     boolean isOnLineage(Position position) {
         for (int i = 0; i < lineage.size(); i++) {
-            if (position.offset() >= lineage.get(i).offset()
-                    && (i + 1 == lineage.size()
-                            || position.offset() <= lineage.get(i + 1).offset())
-                    && lineage.get(i).replicationId().equals(position.replicationId())) {
+            Position from = lineage.get(i);
+            long toOffset = i + 1 < lineage.size() ? lineage.get(i + 1).offset() : Long.MAX_VALUE;
+            boolean isInRange = position.offset() >= from.offset() && position.offset() <= toOffset;
+            if (isInRange && from.replicationId().equals(position.replicationId())) {
                 return true;
             }
         }

@@ -43,12 +43,8 @@ import org.jspecify.annotations.Nullable;
  * thread.
  */
 public final class RunWriter implements AutoCloseable {
-    /* After each fsync, the writer appends a marker: a comment line (EndMarker) with the replication offset and a checksum of the file so
-     * far. After a crash, the open increment is valid up to its last marker.
-     *
-     * The parser of a restore reads each snapshot and each command first, so a run never has data that a restore cannot read.
-     *
-     * The run's index file lists the data files, with the size and checksums of each closed (finished) file. */
+    /* After a crash, the open increment is valid up to its last EndMarker. The parser of a restore reads each snapshot and each command
+     * first, so a run never has data that a restore cannot read. */
 
     private static final int CHUNK_BYTES = 256 << 10;
     private static final long MAX_INCREMENT_BYTES = 64 << 20;
@@ -98,7 +94,7 @@ public final class RunWriter implements AutoCloseable {
         this.files = new ArrayList<>(index.files());
         RunFile previous = lastFile();
         if (!previous.isClosed()) {
-            files.remove(previous.number());
+            files.removeLast();
             recoverOpenIncrement(previous, run.end());
         }
         this.lastMarker = lastFile().closedEnd();
@@ -123,8 +119,7 @@ public final class RunWriter implements AutoCloseable {
      */
     private void recoverOpenIncrement(RunFile previous, EndMarker expectedEnd) throws IOException {
         EndMarker end = previous.hasMarkers() && expectedEnd.bytes() > 0
-                ? IncrementScanner.scanTo(previous, expectedEnd.bytes(), Long.MAX_VALUE)
-                        .lastMarker()
+                ? IncrementScanner.lastVerifiedMarker(previous, expectedEnd.bytes())
                 : expectedEnd;
         if (end == null || end.offset() == previous.startOffset()) {
             return;
@@ -177,15 +172,15 @@ public final class RunWriter implements AutoCloseable {
             new UnreadableSnapshot(Objects.requireNonNull(folder.getParent())).check(base.uncompressedPath());
             EndMarker end = new EndMarker(start.offset(), start.database(), now, size);
             String sha256 = HexFormat.of().formatHex(hash.digest());
-            new RunIndex(
-                            tempPath.resolve(RunIndex.PREFIX + sessionId),
-                            now,
-                            List.of(new Position(start.replicationId(), start.offset())),
-                            List.of(base.asClosed(end, sha256)),
-                            Set.of(),
-                            Map.of(sha256, ChecksummedText.hex(crc.getValue())),
-                            null)
-                    .write();
+            RunIndex index = new RunIndex(
+                    tempPath.resolve(RunIndex.PREFIX + sessionId),
+                    now,
+                    List.of(new Position(start.replicationId(), start.offset())),
+                    List.of(base.asClosed(end, sha256)),
+                    /* secretNames= */ Set.of(),
+                    Map.of(sha256, ChecksummedText.hex(crc.getValue())),
+                    /* openIncrementEnd= */ null);
+            index.write();
             PrivateFiles.rename(tempPath, folder);
         } finally {
             PrivateFiles.deleteRecursively(tempPath);
@@ -335,10 +330,8 @@ public final class RunWriter implements AutoCloseable {
 
     private EndMarker writeMarker(FileChannel to, long endOffset, int selectedDatabase, Instant now)
             throws IOException {
-        writeAndHash(
-                to,
-                StandardCharsets.US_ASCII.encode(
-                        EndMarker.formatLine(endOffset, selectedDatabase, now, incrementBytes, crc.getValue())));
+        String line = EndMarker.formatLine(endOffset, selectedDatabase, now, incrementBytes, crc.getValue());
+        writeAndHash(to, StandardCharsets.US_ASCII.encode(line));
         to.force(false);
         return new EndMarker(endOffset, selectedDatabase, now, incrementBytes);
     }
@@ -381,7 +374,7 @@ public final class RunWriter implements AutoCloseable {
             closeIncrement();
             writeIndex();
         } else {
-            Path empty = files.remove(files.size() - 1).uncompressedPath();
+            Path empty = files.removeLast().uncompressedPath();
             writeIndex();
             Files.deleteIfExists(empty);
         }
@@ -389,9 +382,9 @@ public final class RunWriter implements AutoCloseable {
 
     /** Whether a new snapshot is due: this one is old or from the future, or a restore would spend most of its time on the increments. */
     public boolean isSnapshotDue(Duration snapshotInterval, Instant now) {
-        long streamBytes = offset - files.get(0).startOffset();
+        long streamBytes = offset - files.getFirst().startOffset();
         return Duration.between(startedAt, now).abs().compareTo(snapshotInterval) > 0
-                || streamBytes > Math.max(1L << 30, 3 * files.get(0).closedEnd().bytes());
+                || streamBytes > Math.max(1L << 30, 3 * files.getFirst().closedEnd().bytes());
     }
 
     @Override

@@ -59,18 +59,8 @@ final class Salvage {
      * @return null if no snapshot is that old
      */
     static @Nullable RestorePoint findRestorePoint(BackupFolder backup, Instant until) throws IOException {
-        // Step 1: choose the best run of each shard.
-        Map<Integer, ShardCandidate> bestByShard = new TreeMap<>();
-        for (BackupRun run : allRuns(backup)) {
-            ShardCandidate candidate =
-                    run.hasSnapshotFile() ? candidateOf(run, backup.metadata().periodicMomentFiles, until) : null;
-            if (candidate != null) {
-                bestByShard.merge(
-                        run.shard(), candidate, (older, newer) -> isOlderBetter(older, newer, until) ? older : newer);
-            }
-        }
-        // Step 2: assign the slots. If several shards claim a slot, the most recent observation wins.
-        List<ShardCandidate> candidates = new ArrayList<>(bestByShard.values());
+        List<ShardCandidate> candidates = bestCandidatePerShard(backup, until);
+        // If several shards claim a slot, the most recent observation wins.
         candidates.sort(Comparator.comparing(ShardCandidate::slotsObservedAt)
                 .thenComparing(ShardCandidate::completeUntil)
                 .reversed());
@@ -132,6 +122,19 @@ final class Salvage {
                         latest, /* exact= */ false, /* name= */ null, shards, flushWarnings(selected), losses);
     }
 
+    private static List<ShardCandidate> bestCandidatePerShard(BackupFolder backup, Instant until) throws IOException {
+        Map<Integer, ShardCandidate> best = new TreeMap<>();
+        for (BackupRun run : allRuns(backup)) {
+            ShardCandidate candidate =
+                    run.hasSnapshotFile() ? candidateOf(run, backup.metadata().periodicMomentFiles, until) : null;
+            if (candidate != null) {
+                best.merge(
+                        run.shard(), candidate, (older, newer) -> isOlderBetter(older, newer, until) ? older : newer);
+            }
+        }
+        return new ArrayList<>(best.values());
+    }
+
     /** Warns of each candidate that replays a flush. Reads all their AOF files. */
     private static List<String> flushWarnings(List<ShardCandidate> candidates) throws IOException {
         List<String> warnings = new ArrayList<>();
@@ -158,7 +161,7 @@ final class Salvage {
 
     /**
      * Whether the older of a shard's two runs restores more. Runs overlap, so the newer may end first. Offsets are compared under the same
-     * replication ID, and times otherwise. A negative intact end offset means an unusable snapshot.
+     * replication ID, and times otherwise.
      */
     private static boolean isOlderBetter(ShardCandidate older, ShardCandidate newer, Instant until) {
         boolean mayEndEarly = newer.run.damage() != null || startedAfter(newer.run, until);
@@ -166,7 +169,7 @@ final class Salvage {
                 older.run.index().lastReplicationId().equals(newer.run.index().lastReplicationId())
                         ? older.offset > newer.offset
                         : mayEndEarly && older.completeUntil.isAfter(newer.completeUntil);
-        return older.run.intactEndOffset() >= 0 && (newer.run.intactEndOffset() < 0 || goesFurther);
+        return older.run.hasUsableSnapshot() && (!newer.run.hasUsableSnapshot() || goesFurther);
     }
 
     private static boolean startedAfter(BackupRun run, Instant until) {
@@ -182,13 +185,12 @@ final class Salvage {
     private static @Nullable ShardCandidate candidateOf(BackupRun run, List<MomentFile> files, Instant until)
             throws IOException {
         Observation last = lastObservation(run, files, observation -> !observation.time.isAfter(until));
-        // On the lineage means that the run had the observed replication ID at the observed offset.
         boolean isMomentInRun = last != null && run.index().isOnLineage(last.state.position());
         if (startedAfter(run, until) && !isMomentInRun) {
             return null;
         }
         // Start from the end of the run's undamaged part. If the run goes on past the time limit, go back to the last
-        // marker (an AOF line with an offset and the time of writing) within the limit.
+        // marker within the limit.
         long end = Math.max(run.startOffset(), run.intactEndOffset());
         long offset = end;
         Instant arrivedAt = run.writtenAt(end);
@@ -242,8 +244,7 @@ final class Salvage {
      */
     private static @Nullable Observation lastObservation(
             BackupRun run, List<MomentFile> files, Predicate<Observation> condition) throws IOException {
-        for (int i = files.size() - 1; i >= 0; i--) {
-            MomentFile file = files.get(i);
+        for (MomentFile file : files.reversed()) {
             List<String> replicationIds = file.first().replicationIds();
             int shard = IntStream.range(0, replicationIds.size())
                     .filter(index -> run.index().hasReplicationId(replicationIds.get(index)))

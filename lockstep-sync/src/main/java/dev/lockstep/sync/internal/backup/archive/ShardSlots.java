@@ -24,8 +24,8 @@ public record ShardSlots(List<SlotRange> owned, List<SlotRange> importing) {
             boolean imports = token.startsWith("+");
             String[] bounds = token.substring(imports ? 1 : 0).split("-", 2);
             int first = (int) ChecksummedText.parseNumber(bounds[0], KeySlot.COUNT - 1);
-            (imports ? importing : owned).add(new SlotRange(first, (int)
-                    ChecksummedText.parseNumber(bounds[bounds.length - 1], KeySlot.COUNT - 1)));
+            int last = (int) ChecksummedText.parseNumber(bounds[bounds.length - 1], KeySlot.COUNT - 1);
+            (imports ? importing : owned).add(new SlotRange(first, last));
         }
         return new ShardSlots(List.copyOf(owned), List.copyOf(importing));
     }

@@ -22,7 +22,7 @@ public final class StaleMarkerFile {
     public static Optional<String> read(Path folder) {
         Path file = folder.resolve(FILE_NAME);
         try {
-            return Optional.of(String.join(" ", ChecksummedText.verifyLines(ChecksummedText.readLines(file))));
+            return Optional.of(String.join(" ", ChecksummedText.read(file)));
         } catch (IOException | IllegalArgumentException e) {
             return e instanceof NoSuchFileException || !Files.exists(file)
                     ? Optional.empty()

@@ -35,11 +35,28 @@ final class Timeline {
             List<BackupRun> runs,
             @Nullable String gapReason) {
 
+        Instant firstTime() {
+            return first.time();
+        }
+
+        Instant lastTime() {
+            return last.time();
+        }
+
+        /** Whether the time is from the first moment to the last, both included. */
+        boolean spans(Instant time) {
+            return !time.isBefore(first.time()) && !time.isAfter(last.time());
+        }
+
+        /** The segment that ends with more keys; the later one in a tie. */
+        static Segment withMoreKeys(Segment earlier, Segment later) {
+            return later.last.keyCount() >= earlier.last.keyCount() ? later : earlier;
+        }
+
         /** Reads the segment's moments with their actual slots, up to any damage in the file. */
         List<RecordedMoment> readMoments() throws IOException {
             return file.readAll().moments().stream()
-                    .filter(moment -> !moment.time().isBefore(first.time())
-                            && !moment.time().isAfter(last.time()))
+                    .filter(moment -> spans(moment.time()))
                     .toList();
         }
     }
@@ -75,7 +92,7 @@ final class Timeline {
                 namedSegments.add(new Segment(file, file.first(), file.first(), requiredRuns, null));
             }
         }
-        namedSegments.sort(Comparator.comparing(segment -> segment.first().time()));
+        namedSegments.sort(Comparator.comparing(Segment::firstTime));
         Map<String, Integer> occurrences = new HashMap<>();
         for (Segment segment : namedSegments) {
             int occurrence = occurrences.merge(segment.file.name(), 1, Integer::sum);
@@ -92,8 +109,8 @@ final class Timeline {
         pendingGapReason = file.gapReason() == null ? pendingGapReason : file.gapReason();
         List<BackupRun> requiredRuns = runsContaining(file.first());
         if (!requiredRuns.isEmpty() && requiredRuns.equals(runsContaining(file.last()))) {
-            startSegment(
-                    file, file.first(), file.last(), requiredRuns); // offsets only grow, so the runs cover all moments
+            // Offsets only grow, so the runs cover all moments.
+            startSegment(file, file.first(), file.last(), requiredRuns);
             return;
         }
         List<BackupRun> previousRuns = List.of();
@@ -104,7 +121,7 @@ final class Timeline {
             if (requiredRuns.isEmpty()) {
                 pendingGapReason = pendingGapReason == null ? MISSING_WRITES_REASON : pendingGapReason;
             } else if (requiredRuns.equals(previousRuns)) {
-                Segment last = periodicSegments.remove(periodicSegments.size() - 1);
+                Segment last = periodicSegments.removeLast();
                 periodicSegments.add(new Segment(file, last.first, moment, requiredRuns, last.gapReason));
             } else {
                 startSegment(file, moment, moment, requiredRuns);
@@ -117,7 +134,7 @@ final class Timeline {
             MomentFile file, RecordedMoment first, RecordedMoment last, List<BackupRun> requiredRuns) {
         String gapReason = null;
         if (!periodicSegments.isEmpty()) {
-            Instant previousTime = periodicSegments.getLast().last.time();
+            Instant previousTime = periodicSegments.getLast().lastTime();
             boolean exceedsThreshold = first.time().isAfter(previousTime.plus(MomentLimits.READER_GAP_THRESHOLD));
             gapReason = pendingGapReason == null && exceedsThreshold
                     ? "nothing was recorded in that period"
@@ -185,6 +202,11 @@ final class Timeline {
         return periodicSegments.isEmpty() ? Optional.empty() : Optional.of(periodicSegments.getLast());
     }
 
+    /** The runs that the latest restorable periodic moment needs; none if there is no such moment. */
+    List<BackupRun> latestRuns() {
+        return lastPeriodic().map(Segment::runs).orElse(List.of());
+    }
+
     /**
      * The segment that ends with the latest restorable moment: the last periodic segment, or an exact moment just after it. Recording order
      * decides, since the clock may have been set back.
@@ -194,23 +216,21 @@ final class Timeline {
         return Stream.concat(
                         exactSegments().filter(segment -> last.isEmpty() || isJustAfter(segment.last, last.get().last)),
                         last.stream())
-                .max(Comparator.comparing(segment -> segment.last.time()));
+                .max(Comparator.comparing(Segment::lastTime));
     }
 
     private static boolean isJustAfter(RecordedMoment later, RecordedMoment earlier) {
         return later.time().isBefore(earlier.time().plus(MomentLimits.READER_GAP_THRESHOLD))
                 && later.replicationIds().equals(earlier.replicationIds())
                 && IntStream.range(0, later.shards().size())
-                        .allMatch(i -> later.positions().get(i).offset()
-                                >= earlier.positions().get(i).offset());
+                        .allMatch(shard -> later.offsetOf(shard) >= earlier.offsetOf(shard));
     }
 
     /** The uncompressed size of the files that a restorable moment needs. */
     long bytesToRestore(RecordedMoment moment) {
         List<BackupRun> requiredRuns = runsContaining(moment);
         return IntStream.range(0, requiredRuns.size())
-                .mapToLong(i ->
-                        requiredRuns.get(i).bytesUpTo(moment.positions().get(i).offset()))
+                .mapToLong(shard -> requiredRuns.get(shard).bytesUpTo(moment.offsetOf(shard)))
                 .sum();
     }
 

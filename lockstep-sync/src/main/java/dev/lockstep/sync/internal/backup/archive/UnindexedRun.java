@@ -17,7 +17,7 @@ import java.util.Set;
 import java.util.zip.ZipException;
 
 /**
- * A backup run whose index file is missing or damaged. Most of the index can be rebuilt from the manifest, the snapshot and the checkpoint
+ * A backup run whose index file is missing or damaged. Most of the index can be rebuilt from the manifest, the snapshot and the marker
  * lines in the AOF files. Those do not show failovers of the source, so only {@code --salvage} uses the result.
  */
 record UnindexedRun(int shard, FileId id, Path folder) {
@@ -40,24 +40,17 @@ record UnindexedRun(int shard, FileId id, Path folder) {
         EndMarker end;
         try (InputStream snapshot =
                 DataFile.openStream(RunFile.withStandardName(folder, 0, 0).uncompressedPath())) {
-            // The snapshot's end: its offset, database 0, its time, and its uncompressed size, which is counted by
-            // reading it.
-            end = new EndMarker(
-                    origin.position().offset(),
-                    0,
-                    origin.createdAt(),
-                    snapshot.transferTo(OutputStream.nullOutputStream()));
+            long uncompressedBytes = snapshot.transferTo(OutputStream.nullOutputStream());
+            end = new EndMarker(origin.position().offset(), /* database= */ 0, origin.createdAt(), uncompressedBytes);
         }
         List<RunFile> files = new ArrayList<>();
         for (Manifest.Entry entry : entries) {
             RunFile file = RunFile.named(folder, entry.file(), files.size(), end.offset());
-            // File 0 is the snapshot. Each AOF file is scanned to its last checkpoint line (marker).
-            if (file.number() > 0) {
+            if (file.number() > 0) { // an increment
                 if (!file.hasMarkers() || Files.notExists(file.actualPath())) {
                     break;
                 }
-                end = IncrementScanner.scanTo(file, Long.MAX_VALUE, Long.MAX_VALUE)
-                        .lastMarker();
+                end = IncrementScanner.lastVerifiedMarker(file, Long.MAX_VALUE);
             }
             String sha256 = entry.attributes().get("sha256");
             if (end == null || sha256 == null || file.asClosed(end, sha256).checkSize() != null) {

@@ -58,8 +58,7 @@ final class UnreadableSnapshot {
             return Optional.empty();
         }
         try {
-            return Optional.of(
-                    message(String.join(" ", ChecksummedText.verifyLines(ChecksummedText.readLines(reasonFile)))));
+            return Optional.of(message(String.join(" ", ChecksummedText.read(reasonFile))));
         } catch (IOException | IllegalArgumentException e) {
             return Optional.of(message("see the log of the backup"));
         }

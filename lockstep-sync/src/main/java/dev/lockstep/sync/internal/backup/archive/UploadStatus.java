@@ -30,7 +30,7 @@ public record UploadStatus(
     /** Returns empty if no upload command was ever configured, or the file is unreadable. A backup with such a command then rewrites it. */
     public static Optional<UploadStatus> read(Path folder) {
         try {
-            List<String> lines = ChecksummedText.verifyLines(ChecksummedText.readLines(folder.resolve(FILE_NAME)));
+            List<String> lines = ChecksummedText.read(folder.resolve(FILE_NAME));
             String[] fields = ChecksummedText.splitFields(String.join("", lines), 6);
             return Optional.of(new UploadStatus(
                     fields[0],
@@ -50,6 +50,10 @@ public record UploadStatus(
 
     private static String formatTime(@Nullable Instant time) {
         return time == null ? "-" : Long.toString(time.toEpochMilli());
+    }
+
+    UploadStatus withMaxLag(Duration lag) {
+        return new UploadStatus(commandChecksum, lag, configuredAt, restorableUntil, failingSince, failure);
     }
 
     UploadStatus withSuccess(@Nullable Instant time) {

@@ -10,8 +10,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reports when a running backup becomes healthy, meaning that it has a recent restorable point in time, and warns of stalls, damage and
- * gaps. Confined to one thread.
+ * Reports when a running backup becomes sound, and warns of stalls, damage and gaps. It is <em>healthy</em> if it has a recent restorable
+ * moment, and <em>sound</em> if it also has no unreadable snapshot. Confined to one thread.
  */
 final class BackupHealthReporter {
 
@@ -36,6 +36,15 @@ final class BackupHealthReporter {
      * @param snapshotPendingAt when a snapshot was last awaited; nothing is expected to be restorable before that
      */
     void update(BackupFolder backup, @Nullable Instant latestRestorable, Instant snapshotPendingAt, Instant now) {
+        reportHealth(backup, latestRestorable, snapshotPendingAt, now);
+        reportDamage(backup);
+        if (latestRestorable != null) {
+            reportGaps(backup, latestRestorable);
+        }
+    }
+
+    private void reportHealth(
+            BackupFolder backup, @Nullable Instant latestRestorable, Instant snapshotPendingAt, Instant now) {
         boolean isHealthy = latestRestorable != null
                 && latestRestorable.plus(MomentLimits.MAX_WRITE_DELAY).isAfter(now);
         boolean isSound = isHealthy && backup.unreadableSnapshots().isEmpty();
@@ -55,20 +64,26 @@ final class BackupHealthReporter {
                     + (latestRestorable != null ? latestRestorable : "it started"));
         }
         wasSound = isSound;
-        if (isHealthy || stalledAt == null) {
-            stalledAt = isHealthy ? null : latestRestorable;
+        if (isHealthy) {
+            stalledAt = null;
+        } else if (stalledAt == null) {
+            stalledAt = latestRestorable;
         }
-        // The recorders warn of those, and no restore point depends on them.
+    }
+
+    private void reportDamage(BackupFolder backup) {
+        // The recorders warn of unreadable snapshots, and no restore point depends on them.
         backup.unreadableSnapshots().values().forEach(message -> reportedDamage.add(message.toString()));
         for (String damage : backup.damage()) {
             if (reportedDamage.add(damage)) {
                 warnings.accept(damage + ". Restore points that depend on this data are unusable");
             }
         }
+    }
+
+    private void reportGaps(BackupFolder backup, Instant latestRestorable) {
         for (BackupState.Gap gap : backup.gaps()) {
-            if (latestRestorable != null
-                    && gap.to().isAfter(gapsReportedUntil)
-                    && !gap.to().isAfter(latestRestorable)) {
+            if (gap.to().isAfter(gapsReportedUntil) && !gap.to().isAfter(latestRestorable)) {
                 gapsReportedUntil = gap.to();
                 warnings.accept(
                         "The backup has a gap from " + gap.from() + " to " + gap.to() + ", because " + gap.why());

@@ -68,12 +68,10 @@ public final class BackupSource implements AutoCloseable {
                 .toList();
     }
 
-    /** Creates the sampler that reads the replication positions of all primaries for each moment. */
     MomentSource newMomentSource(Clock clock) {
         return new MomentSource(source, clock);
     }
 
-    /** Creates the monitor that detects when the source no longer receives the application's writes. */
     StalenessMonitor newStalenessMonitor(Path folder) {
         return new StalenessMonitor(source, folder, options.listener, nanoClock);
     }

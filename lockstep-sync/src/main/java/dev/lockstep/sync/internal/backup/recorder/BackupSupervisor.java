@@ -35,16 +35,11 @@ public final class BackupSupervisor {
     private final Instant startedAt;
     private final BackupWarnings warnings;
     private final MomentLog momentLog;
-    /** Detects flushes and other key losses at the source, and saves the moment before each loss under a name. */
     private final IncidentTracker incidents;
-
     private final ReplacementDetector replacements;
     private final RecorderGroup recorders;
-    /** Closes the open files from time to time, since only closed files are uploaded. */
     private final FileRotation rotation;
-    /** Updates the folder's header, runs the uploader, and deletes expired files. */
     private final FolderMaintenance maintenance;
-
     private final ClosedFileUploader uploader;
     private final BackupHealthReporter healthReporter;
 
@@ -75,7 +70,8 @@ public final class BackupSupervisor {
                 this::warn);
         this.recorders = new RecorderGroup(context, source.newPsyncSources(clock));
         this.rotation = new FileRotation(momentLog, recorders, options.maxUploadLag, startedAt);
-        this.maintenance = new FolderMaintenance(context, momentLog, options.deletesExpired);
+        this.maintenance =
+                new FolderMaintenance(context, momentLog, options.deletesExpired, FolderMaintenance::hasRoom);
         this.uploader = new ClosedFileUploader(
                 archive.folder(),
                 options.compresses,
@@ -97,7 +93,12 @@ public final class BackupSupervisor {
         Thread maintenanceThread = Thread.ofPlatform().name("lockstep-tidy").unstarted(this::runMaintenanceLoop);
         try (StalenessMonitor staleness = source.newStalenessMonitor(archive.folder())) {
             momentThread.start();
-            for (long startMillis = clock.millis(); !(superviseOnce(staleness) && once); startMillis = clock.millis()) {
+            while (true) {
+                long startMillis = clock.millis();
+                boolean hasNewMoment = superviseOnce(staleness);
+                if (once && hasNewMoment) {
+                    break;
+                }
                 // Maintenance must know the active runs, and must not upload an index that is being replaced.
                 if (maintenanceThread.getState() == Thread.State.NEW && !recorders.isAnyResuming()) {
                     maintenanceThread.start();
@@ -188,15 +189,15 @@ public final class BackupSupervisor {
                 incidents.hasUnnamedLoss() || awaitsFirstMoment
                         ? new Protection.AllRuns()
                         : new Protection.ActiveRuns(recorders.activeRuns()));
-        // Reset while a snapshot is pending, and also if the clock was set back.
-        snapshotPendingAt =
-                recorders.haveCurrentSnapshots() && !snapshotPendingAt.isAfter(now) ? snapshotPendingAt : now;
+        boolean wasClockSetBack = snapshotPendingAt.isAfter(now);
+        if (!recorders.haveCurrentSnapshots() || wasClockSetBack) {
+            snapshotPendingAt = now;
+        }
         return staleness.update(latest, ReplacementDetector.staleReason(backup).orElse(null), now)
                 && latest != null
                 && latest.isAfter(snapshotPendingAt);
     }
 
-    /** Rotates the files if that is due, and names the moments before key losses. */
     private void rotateAndRecordIncidents(BackupFolder backup, Instant now) throws InterruptedException {
         try {
             rotation.rotateIfDue(backup, now);
@@ -245,11 +246,8 @@ public final class BackupSupervisor {
     private void recordExactMoment(MomentSource momentSource) throws InterruptedException {
         try {
             RecordedMoment moment = momentSource.captureExact();
-            MomentLog.addNamed(
-                    archive.folder(),
-                    MomentLog.timestampedName(MomentLog.AUTO_NAME_PREFIX, moment.time()),
-                    moment,
-                    null);
+            String name = MomentLog.timestampedName(MomentLog.AUTO_NAME_PREFIX, moment.time());
+            MomentLog.addNamed(archive.folder(), name, moment, /* incident= */ null);
         } catch (RetryLaterException | IOException | OperatorNeededException e) {
             warn("Skipped a restore point scheduled by --moment-every, because " + reasonOf(e));
         }
@@ -260,9 +258,8 @@ public final class BackupSupervisor {
             while (true) {
                 tryMaintenance(this::detectReplacement);
                 long startMillis = clock.millis();
-                sleepAfterIteration(
-                        tryMaintenance(() -> maintenance.runOnce(uploader)) ? 2 * SECOND_MILLIS : 15 * SECOND_MILLIS,
-                        startMillis);
+                boolean succeeded = tryMaintenance(() -> maintenance.runOnce(uploader));
+                sleepAfterIteration(succeeded ? 2 * SECOND_MILLIS : 15 * SECOND_MILLIS, startMillis);
             }
         } catch (InterruptedException e) {
             // the backup ends

@@ -36,12 +36,11 @@ public final class ExactMoment {
         }
         Path file;
         try (MomentSource momentSource = source.newMomentSource(clock)) {
-            file = MomentLog.addNamed(folder, name, momentSource.captureExact(), null);
+            file = MomentLog.addNamed(folder, name, momentSource.captureExact(), /* incident= */ null);
         }
         Instant deadline = clock.instant().plusSeconds(timeoutSeconds);
-        for (backup = backup.reopen();
-                backup.namedMoments().stream().noneMatch(moment -> moment.name().equals(name));
-                backup = backup.reopen()) {
+        backup = backup.reopen();
+        while (backup.namedMoments().stream().noneMatch(moment -> moment.name().equals(name))) {
             if (clock.instant().isAfter(deadline)) {
                 Files.delete(file);
                 throw new SyncException("Cannot create the restore point '" + name + "': the backup in " + folder
@@ -49,6 +48,7 @@ public final class ExactMoment {
                         + " Check that lockstep backup is running with the same source, and try again");
             }
             Thread.sleep(POLL_MILLIS);
+            backup = backup.reopen();
         }
         backup.force();
     }

@@ -49,10 +49,6 @@ final class FolderMaintenance {
 
     private Instant uploadedUntil = Instant.EPOCH;
 
-    FolderMaintenance(ShardRecorder.Context context, MomentLog momentLog, boolean deletesExpired) {
-        this(context, momentLog, deletesExpired, FolderMaintenance::hasRoom);
-    }
-
     FolderMaintenance(ShardRecorder.Context context, MomentLog momentLog, boolean deletesExpired, DiskCheck disk) {
         this.disk = disk;
         this.context = context;
@@ -111,8 +107,8 @@ final class FolderMaintenance {
         pass.deleteExpired(uploadedUntil);
     }
 
-    /** A snapshot takes twice its size while it arrives. */
-    private static boolean hasRoom(BackupFolder backup) throws IOException {
+    /** The {@link DiskCheck} of a real disk. A snapshot takes twice its size while it arrives. */
+    static boolean hasRoom(BackupFolder backup) throws IOException {
         FileStore store = Files.getFileStore(backup.folder());
         return store.getUsableSpace()
                 > 2 * backup.latestSnapshotBytes() + Math.min(WRITE_RESERVE_BYTES, store.getTotalSpace() / 10);
@@ -156,10 +152,9 @@ final class FolderMaintenance {
                     return;
                 }
                 for (Path run : Retention.deleteExpired(context.archive().read(), next, protectedRuns)) {
-                    context.warnings()
-                            .accept(
-                                    "Deleted the expired backup data in " + run
-                                            + " before it was uploaded, because the disk is nearly full. Repair the upload, or free disk space");
+                    String warning = "Deleted the expired backup data in " + run + " before it was uploaded, because"
+                            + " the disk is nearly full. Repair the upload, or free disk space";
+                    context.warnings().accept(warning);
                 }
             }
         }

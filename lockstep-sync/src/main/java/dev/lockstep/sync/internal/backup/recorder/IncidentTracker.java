@@ -8,7 +8,9 @@ import dev.lockstep.sync.internal.backup.archive.MomentLimits;
 import dev.lockstep.sync.internal.backup.archive.MomentLog;
 import dev.lockstep.sync.internal.backup.archive.RecordedIncident;
 import dev.lockstep.sync.internal.backup.archive.RecordedMoment;
+import dev.lockstep.sync.internal.backup.archive.RecordedMoment.ShardState;
 import dev.lockstep.sync.internal.backup.archive.Retention;
+import dev.lockstep.sync.internal.backup.archive.ShardSlots;
 import dev.lockstep.sync.internal.backup.recorder.KeyCountDropDetector.Loss;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.SlotRange;
@@ -72,6 +74,10 @@ final class IncidentTracker {
             Instant time,
             Instant receivedAt) {
 
+        private boolean hasReplicationIdOf(ShardState state) {
+            return positionBefore.replicationId().equals(state.replicationId());
+        }
+
         String description() {
             return "The source has run " + command + (command.equals("FLUSHDB") ? " in database " + database : "");
         }
@@ -98,10 +104,7 @@ final class IncidentTracker {
     /** How many temporary keys of restores were removed, by second. */
     private final TreeMap<Long, Long> stagingDeletionsBySecond = new TreeMap<>();
 
-    /**
-     * Finds losses in the key counts. Each loss comes with candidate moments: LAST is right before a sudden drop, and EARLIEST and LATEST
-     * bound an uncertain start. The detector calls a loss pending, and holds it back, while the count is still falling.
-     */
+    /** Finds losses in the key counts. It holds a loss back while the count is still falling. */
     private final KeyCountDropDetector detector = new KeyCountDropDetector(pendingLosses::add);
 
     /** Replays the folder's last day, so that it also notices a loss that began before this process did. */
@@ -159,7 +162,7 @@ final class IncidentTracker {
 
     /** Whether the loss is only a restore deleting its temporary keys, with most other keys still present. */
     private synchronized boolean isCleanUp(Loss loss) {
-        KeyCountSeries.Sample before = loss.candidates().values().iterator().next();
+        KeyCountSeries.Sample before = loss.preferred().getValue();
         long removed = stagingDeletionsBySecond.tailMap(before.time().getEpochSecond()).values().stream()
                 .mapToLong(Long::longValue)
                 .sum();
@@ -173,12 +176,11 @@ final class IncidentTracker {
         Optional<RecordedMoment> before =
                 candidatesOf(loss, backup).values().stream().findFirst();
         if (before.isPresent()) {
-            storeNamedMoment(
-                    backup,
-                    MomentLog.timestampedName(RecordedIncident.BEFORE_CLEAN_UP_PREFIX, loss.time()),
-                    before.get(),
-                    new RecordedIncident(
-                            loss.time(), "A restore has removed its temporary keys", false, LossCandidate.LAST));
+            String name = MomentLog.timestampedName(RecordedIncident.BEFORE_CLEAN_UP_PREFIX, loss.time());
+            String description = "A restore has removed its temporary keys";
+            RecordedIncident incident =
+                    new RecordedIncident(loss.time(), description, /* lostMostKeys= */ false, LossCandidate.LAST);
+            storeNamedMoment(backup, name, before.get(), incident);
         }
     }
 
@@ -211,32 +213,8 @@ final class IncidentTracker {
             dueFlushes = List.copyOf(pendingFlushes);
             dueLosses = List.copyOf(pendingLosses);
         }
-        // Store one moment for all the flushes, and then the candidates of each loss.
         boolean lostMostKeys = dueLosses.stream().anyMatch(Loss::lostMostKeys);
-        RecordedMoment beforeFlush = dueFlushes.isEmpty() ? null : findMomentBefore(dueFlushes, backup);
-        NamedFlush namedFlush = null;
-        if (beforeFlush != null) {
-            long remainingKeys = backup.findLastMoment((moment, runs) -> true)
-                    .map(RecordedMoment::keyCount)
-                    .orElse(-1L);
-            RecordedIncident incident = new RecordedIncident(
-                    dueFlushes.getFirst().time,
-                    dueFlushes.stream().map(Flush::description).distinct().collect(Collectors.joining(". "))
-                            + describeShards(dueFlushes, beforeFlush),
-                    lostMostKeys || (remainingKeys >= 0 && 2 * remainingKeys < beforeFlush.keyCount()),
-                    LossCandidate.LAST);
-            String name = storeNamedMoment(
-                    backup,
-                    MomentLog.timestampedName(
-                            "before-" + dueFlushes.getFirst().command.toLowerCase(Locale.ROOT), incident.time()),
-                    beforeFlush,
-                    incident);
-            warnings.accept(incident.description() + " (detected at " + incident.time() + ")"
-                    + restoreAdvice(LossCandidate.LAST, name, beforeFlush) + expiryNote(backup, name));
-            namedFlush = new NamedFlush(beforeFlush, incident);
-        } else if (!dueFlushes.isEmpty()) {
-            warnings.accept(dueFlushes.getFirst().description() + NO_MOMENT_SUFFIX);
-        }
+        NamedFlush namedFlush = dueFlushes.isEmpty() ? null : recordFlushes(dueFlushes, lostMostKeys, backup, warnings);
         for (Loss loss : dueLosses) {
             if (loss.lostMostKeys() && isCleanUp(loss)) {
                 nameCleanUp(loss, backup);
@@ -250,11 +228,36 @@ final class IncidentTracker {
         }
     }
 
+    /** Stores one named moment for all the flushes, and warns the user. Returns null if no restorable moment precedes them. */
+    private static @Nullable NamedFlush recordFlushes(
+            List<Flush> flushes, boolean lostMostKeys, BackupFolder backup, Consumer<String> warnings)
+            throws IOException {
+        Flush first = flushes.getFirst();
+        RecordedMoment before = findMomentBefore(flushes, backup);
+        if (before == null) {
+            warnings.accept(first.description() + NO_MOMENT_SUFFIX);
+            return null;
+        }
+        long remainingKeys = backup.findLastMoment((_, _) -> true)
+                .map(RecordedMoment::keyCount)
+                .orElse(-1L);
+        RecordedIncident incident = new RecordedIncident(
+                first.time,
+                flushes.stream().map(Flush::description).distinct().collect(Collectors.joining(". "))
+                        + describeShards(flushes, before),
+                lostMostKeys || (remainingKeys >= 0 && 2 * remainingKeys < before.keyCount()),
+                LossCandidate.LAST);
+        String prefix = "before-" + first.command.toLowerCase(Locale.ROOT);
+        String name = storeNamedMoment(backup, MomentLog.timestampedName(prefix, first.time), before, incident);
+        warnings.accept(incident.description() + " (detected at " + incident.time() + ")"
+                + restoreAdvice(LossCandidate.LAST, name, before) + expiryNote(backup, name));
+        return new NamedFlush(before, incident);
+    }
+
     /** Whether the moment before a loss may still become restorable. Under load, writes reach the folder later than moments. */
     private static boolean awaitsWrites(Loss loss, BackupFolder backup, Instant now) {
-        return backup.latestTime()
-                        .filter(loss.latestCandidate().time()::isAfter)
-                        .isPresent()
+        Instant needed = loss.latestCandidate().time();
+        return backup.latestTime().filter(needed::isAfter).isPresent()
                 && Duration.between(loss.time(), now).abs().compareTo(MomentLimits.MAX_WRITE_DELAY) < 0;
     }
 
@@ -268,7 +271,7 @@ final class IncidentTracker {
         if (candidates.isEmpty()) {
             warnings.accept(loss.description() + NO_MOMENT_SUFFIX);
         }
-        LossCandidate preferred = loss.candidates().keySet().iterator().next();
+        LossCandidate preferred = loss.preferred().getKey();
         RecordedIncident cause = new RecordedIncident(loss.time(), loss.description(), loss.lostMostKeys(), preferred);
         if (flush != null) {
             candidates.entrySet().removeIf(entry -> flush.supersedes(entry.getKey(), entry.getValue()));
@@ -296,9 +299,8 @@ final class IncidentTracker {
     /** The restorable moments to name, the preferred one first. */
     private static Map<LossCandidate, RecordedMoment> candidatesOf(Loss loss, BackupFolder backup) throws IOException {
         Map<LossCandidate, RecordedMoment> candidates = new EnumMap<>(LossCandidate.class);
-        if (backup.momentOrEarlier(
-                        loss.latestCandidate().time(), loss.latestCandidate().keys())
-                .isEmpty()) {
+        KeyCountSeries.Sample latest = loss.latestCandidate();
+        if (backup.momentOrEarlier(latest.time(), latest.keys()).isEmpty()) {
             return candidates;
         }
         for (Map.Entry<LossCandidate, KeyCountSeries.Sample> entry :
@@ -316,10 +318,7 @@ final class IncidentTracker {
     /** Empty for a source of one shard. */
     private static String describeShards(List<Flush> dueFlushes, RecordedMoment before) {
         List<String> slots = before.shards().stream()
-                .filter(shard -> dueFlushes.stream()
-                        .anyMatch(flush -> flush.positionBefore
-                                .replicationId()
-                                .equals(shard.position().replicationId())))
+                .filter(shard -> dueFlushes.stream().anyMatch(flush -> flush.hasReplicationIdOf(shard)))
                 .map(shard -> SlotRange.abbreviate(shard.slots().toString()))
                 .toList();
         if (before.shards().size() == 1 || slots.isEmpty()) {
@@ -339,12 +338,12 @@ final class IncidentTracker {
                                 && dueFlushes.stream().allMatch(flush -> isBefore(candidate, runs, flush)))
                 .orElse(null);
         // A single shard can be restored at any position, so the moment is put right before the flush.
-        return moment == null || moment.shards().size() > 1
-                ? moment
-                : new RecordedMoment(
-                        first.time,
-                        List.of(new RecordedMoment.ShardState(
-                                first.positionBefore, moment.shards().getFirst().slots(), moment.keyCount())));
+        if (moment != null && moment.shards().size() == 1) {
+            ShardSlots slots = moment.shards().getFirst().slots();
+            return new RecordedMoment(
+                    first.time, List.of(new ShardState(first.positionBefore, slots, moment.keyCount())));
+        }
+        return moment;
     }
 
     /**
@@ -355,12 +354,8 @@ final class IncidentTracker {
         return IntStream.range(0, runs.size())
                 .filter(i -> runs.get(i).shard() == flush.shard)
                 .filter(i -> runs.get(i).folder().equals(flush.run)
-                        || moment.shards()
-                                .get(i)
-                                .position()
-                                .replicationId()
-                                .equals(flush.positionBefore.replicationId()))
-                .allMatch(i -> moment.shards().get(i).position().offset() <= flush.positionBefore.offset());
+                        || flush.hasReplicationIdOf(moment.shards().get(i)))
+                .allMatch(i -> moment.offsetOf(i) <= flush.positionBefore.offset());
     }
 
     /** Stores a moment unless an earlier attempt has, and returns its name. A name that is taken gets a numeric suffix. */
@@ -398,13 +393,9 @@ final class IncidentTracker {
     /** Empty unless a larger loss is pinned in place of this one. */
     private static String expiryNote(BackupFolder backup, String name) throws IOException {
         return Retention.pinnedInsteadOf(reopen(backup), name)
-                .map(other ->
-                        ". The restore point '" + name + "' expires after the --keep period: only one restore point"
-                                + " can be pinned, and '"
-                                + other
-                                + "' is already pinned because of a larger data loss. To pin the new one instead, run lockstep"
-                                + " backup --dir DIR --release "
-                                + other)
+                .map(other -> ". The restore point '" + name + "' expires after the --keep period: only one restore"
+                        + " point can be pinned, and '" + other + "' is already pinned because of a larger data loss."
+                        + " To pin the new one instead, run lockstep backup --dir DIR --release " + other)
                 .orElse("");
     }
 

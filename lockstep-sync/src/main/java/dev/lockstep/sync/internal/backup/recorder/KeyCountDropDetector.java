@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.backup.recorder;
 import dev.lockstep.sync.LossCandidate;
 import dev.lockstep.sync.internal.backup.archive.RecordedIncident;
 import dev.lockstep.sync.internal.backup.archive.RecordedMoment;
+import dev.lockstep.sync.internal.backup.archive.RecordedMoment.ShardState;
 import dev.lockstep.sync.internal.backup.recorder.KeyCountSeries.Drop;
 import dev.lockstep.sync.internal.backup.recorder.KeyCountSeries.Sample;
 import dev.lockstep.topology.SlotRange;
@@ -67,6 +68,10 @@ final class KeyCountDropDetector {
             boolean lostMostKeys,
             long remainingKeys,
             Map<LossCandidate, Sample> candidates) {
+
+        Map.Entry<LossCandidate, Sample> preferred() {
+            return candidates.entrySet().iterator().next();
+        }
 
         Sample latestCandidate() {
             return Collections.max(candidates.values(), Comparator.comparingLong(Sample::elapsedMillis));
@@ -407,8 +412,7 @@ final class KeyCountDropDetector {
     private Loss createLoss(PendingLoss loss, Map<LossCandidate, Integer> indexes) {
         int peak = counts.peakIndex(Collections.min(indexes.values()), Collections.max(indexes.values()));
         String description = (loss.isRestart ? "The source has come back with " : "The source has only ")
-                + RecordedIncident.formatCount(counts.keysAt(loss.end)) + " of "
-                + RecordedIncident.formatCount(counts.keysAt(peak)) + " keys";
+                + describeRemaining(counts.keysAt(loss.end), counts.keysAt(peak));
         Map<LossCandidate, Sample> candidates = new EnumMap<>(LossCandidate.class);
         indexes.forEach((candidate, index) -> candidates.put(candidate, counts.get(index)));
         return new Loss(counts.get(loss.end).time(), description, true, counts.keysAt(loss.end), candidates);
@@ -416,19 +420,22 @@ final class KeyCountDropDetector {
 
     /** Describes a shard that has a new replication ID and less than half of its keys; empty if there is none. */
     private static Optional<String> describeEmptiedShard(RecordedMoment before, RecordedMoment now) {
-        return before.shards().stream()
-                .flatMap(earlier -> now.shards().stream()
-                        .filter(later -> later.slots().equals(earlier.slots())
-                                && !later.position()
-                                        .replicationId()
-                                        .equals(earlier.position().replicationId())
-                                && 2 * later.keyCount() < earlier.keyCount()
-                                && (later.keyCount() == 0 || earlier.keyCount() > RecordedIncident.SMALL_KEY_COUNT))
-                        .map(later -> "The shard with the slots "
-                                + SlotRange.abbreviate(later.slots().toString()) + " has come back with "
-                                + RecordedIncident.formatCount(later.keyCount()) + " of "
-                                + RecordedIncident.formatCount(earlier.keyCount())
-                                + " keys"))
-                .findFirst();
+        for (ShardState earlier : before.shards()) {
+            for (ShardState later : now.shards()) {
+                if (later.slots().equals(earlier.slots())
+                        && !later.replicationId().equals(earlier.replicationId())
+                        && 2 * later.keyCount() < earlier.keyCount()
+                        && (later.keyCount() == 0 || earlier.keyCount() > RecordedIncident.SMALL_KEY_COUNT)) {
+                    String slots = SlotRange.abbreviate(later.slots().toString());
+                    return Optional.of("The shard with the slots " + slots + " has come back with "
+                            + describeRemaining(later.keyCount(), earlier.keyCount()));
+                }
+            }
+        }
+        return Optional.empty();
+    }
+
+    private static String describeRemaining(long keys, long keysBefore) {
+        return RecordedIncident.formatCount(keys) + " of " + RecordedIncident.formatCount(keysBefore) + " keys";
     }
 }

@@ -31,9 +31,9 @@ final class MomentSource implements AutoCloseable {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
     private static final RespCommand INFO = RespCommand.of("INFO");
-
     private static final RespCommand EXEC = RespCommand.of("EXEC");
     private static final int MAX_ATTEMPTS_DURING_MIGRATION = 3;
+    private static final int NO_PAUSE = 0;
     /** How much longer than a round trip writes are paused, in successive attempts. */
     private static final List<Integer> EXTRA_PAUSE_MILLIS = List.of(25, 100, 400);
     /** A server caches its clock while it works, so a pause may end this much early. */
@@ -48,7 +48,10 @@ final class MomentSource implements AutoCloseable {
     /** How far this machine's clock is ahead of each primary's, as far as its replies have shown. */
     private final Map<NodeAddress, Duration> skewByNode = new HashMap<>();
 
+    /** The time in the last reply that {@link #parseSample} has read; null if that server reports none. */
     private @Nullable Instant serverTime;
+
+    /** How long the latest capture took. */
     private Duration lastLatency = Duration.ZERO;
 
     /** When the last primary ran the latest query. */
@@ -71,7 +74,7 @@ final class MomentSource implements AutoCloseable {
      */
     RecordedMoment captureNextPeriodic() throws RetryLaterException, InterruptedException {
         Thread.sleep(schedule.millisToWait(clock.millis()));
-        RecordedMoment moment = capture(0);
+        RecordedMoment moment = capture(NO_PAUSE);
         schedule.recordLatency(lastSampleDelay.toMillis(), nodes.roundTripTime());
         return moment;
     }
@@ -81,7 +84,7 @@ final class MomentSource implements AutoCloseable {
      * because {@code CLIENT UNPAUSE} would also end the pause of a switchover or a cut-over. A single primary needs no pause.
      */
     RecordedMoment captureExact() throws RetryLaterException, InterruptedException {
-        RecordedMoment unpaused = capture(0); // fail before pausing writes if no moment can be captured
+        RecordedMoment unpaused = capture(NO_PAUSE); // fail before pausing writes if no moment can be captured
         if (primaries().size() == 1) {
             return unpaused;
         }
@@ -106,16 +109,14 @@ final class MomentSource implements AutoCloseable {
      * Queries all primaries. A migrating key would be missed if its new node were sampled before the move, and its old node after it. So
      * during a migration without a pause, this method queries twice, and uses the second sample of each primary that received keys in
      * between.
-     *
-     * @param pauseMillis how long to pause writes; 0 for no pause
      */
     private RecordedMoment capture(int pauseMillis) throws RetryLaterException, InterruptedException {
         List<ServerConnection> primaries = primaries();
         Instant startedAt = clock.instant();
         for (int attempt = 0; attempt < (pauseMillis > 0 ? 1 : MAX_ATTEMPTS_DURING_MIGRATION); attempt++) {
             List<PrimarySample> samples = queryAll(primaries, pauseMillis);
-            if (pauseMillis == 0 && !PrimarySample.areSlotsStable(samples)) { // no key moves within a pause
-                samples = PrimarySample.mergeRounds(samples, queryAll(primaries, 0));
+            if (pauseMillis == NO_PAUSE && !PrimarySample.areSlotsStable(samples)) { // no key moves within a pause
+                samples = PrimarySample.mergeRounds(samples, queryAll(primaries, NO_PAUSE));
             }
             lastLatency = Duration.between(startedAt, clock.instant());
             lastSampleDelay = Duration.between(startedAt, sampledAt);
@@ -201,13 +202,12 @@ final class MomentSource implements AutoCloseable {
         serverTime = micros < 0 ? null : Instant.EPOCH.plus(micros, ChronoUnit.MICROS);
         Map<String, Long> calls =
                 CommandStats.calls(sharded ? String.valueOf(replies.get(2).string()) : "");
-        // The last two arguments count incoming and outgoing key migrations.
         return new PrimarySample(
                 position,
                 Keyspace.totalKeys(Keyspace.of(info)),
                 sharded ? String.valueOf(replies.get(1).string()) : "",
-                calls.getOrDefault("restore-asking", 0L),
-                calls.getOrDefault("migrate", 0L));
+                /* migrationsIn= */ calls.getOrDefault("restore-asking", 0L),
+                /* migrationsOut= */ calls.getOrDefault("migrate", 0L));
     }
 
     private List<ServerConnection> primaries() throws RetryLaterException, InterruptedException {

@@ -64,13 +64,13 @@ record PrimarySample(Position position, long keyCount, String clusterNodes, long
         List<SlotView> views = samples.stream()
                 .map(sample -> SlotView.parse(sample.clusterNodes))
                 .toList();
-        Map<String, BitSet> importingByNodeId = new HashMap<>();
-        views.forEach(view -> importingByNodeId.put(view.id(), view.ownedOrImporting()));
+        Map<String, BitSet> slotsByNodeId = new HashMap<>();
+        views.forEach(view -> slotsByNodeId.put(view.id(), view.ownedOrImporting()));
         BitSet uncoveredSlots = new BitSet();
         for (int i = 0; i < views.size(); i++) {
             views.get(i).others().values().forEach(uncoveredSlots::or);
             for (Map.Entry<Integer, String> move : views.get(i).migrating().entrySet()) {
-                BitSet receiver = importingByNodeId.get(move.getValue());
+                BitSet receiver = slotsByNodeId.get(move.getValue());
                 if (receiver != null) {
                     receiver.set(move.getKey());
                 } else if (samples.get(i).seesAsPrimary(move.getValue())) {
@@ -80,18 +80,15 @@ record PrimarySample(Position position, long keyCount, String clusterNodes, long
         }
         List<RecordedMoment.ShardState> shards = new ArrayList<>();
         for (int i = 0; i < views.size(); i++) {
-            BitSet owned = samples.get(i).clusterNodes.isEmpty()
-                    ? SlotSets.all()
-                    : views.get(i).owned();
-            BitSet incoming =
-                    Objects.requireNonNull(importingByNodeId.get(views.get(i).id()));
-            incoming.andNot(owned);
-            owned = withoutHandedOver(owned, i, samples, views);
+            PrimarySample sample = samples.get(i);
+            SlotView view = views.get(i);
+            BitSet claimed = sample.clusterNodes.isEmpty() ? SlotSets.all() : view.owned();
+            BitSet incoming = Objects.requireNonNull(slotsByNodeId.get(view.id()));
+            incoming.andNot(claimed);
+            BitSet owned = withoutHandedOver(claimed, i, samples, views);
             if (!owned.isEmpty() || !incoming.isEmpty()) {
-                shards.add(new RecordedMoment.ShardState(
-                        samples.get(i).position,
-                        new ShardSlots(SlotRange.of(owned), SlotRange.of(incoming)),
-                        samples.get(i).keyCount));
+                ShardSlots slots = new ShardSlots(SlotRange.of(owned), SlotRange.of(incoming));
+                shards.add(new RecordedMoment.ShardState(sample.position, slots, sample.keyCount));
             }
         }
         shards.forEach(shard -> uncoveredSlots.andNot(shard.slots().all()));

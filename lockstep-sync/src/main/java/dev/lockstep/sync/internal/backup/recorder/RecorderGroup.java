@@ -73,9 +73,8 @@ final class RecorderGroup {
                 shards.stream().filter(RecorderGroup::mayHaveKeys).toList();
         for (String name : List.copyOf(recordingsByShard.keySet())) {
             if (withKeys.stream().noneMatch(shard -> shard.name().equals(name))) {
-                stopAndJoin(Objects.requireNonNull(recordingsByShard.remove(name))
-                        .recorders()
-                        .toList());
+                Recording ended = Objects.requireNonNull(recordingsByShard.remove(name));
+                stopAndJoin(ended.recorders().toList());
             }
         }
         withKeys.forEach(shard -> resumeRunIfPossible(shard, backup));
@@ -137,15 +136,15 @@ final class RecorderGroup {
 
     /** Starts a recorder that resumes {@code run}, or begins with a snapshot if that is null. */
     private ShardRecorder start(Shard shard, int shardNumber, @Nullable Path run) {
-        return new ShardRecorder(
-                        context,
-                        shardNumber,
-                        shard.name(),
-                        run,
-                        (spool, listener) -> sources.create(shard.name(), spool, listener),
-                        sources.pollPrimary(shard.name()),
-                        () -> sources.hasSlots(shard.name()))
-                .start();
+        ShardRecorder recorder = new ShardRecorder(
+                context,
+                shardNumber,
+                shard.name(),
+                run,
+                (spool, listener) -> sources.create(shard.name(), spool, listener),
+                sources.pollPrimary(shard.name()),
+                () -> sources.hasSlots(shard.name()));
+        return recorder.start();
     }
 
     /** Whether every shard either has a snapshot that needs no renewal, or has renewed its snapshot since this process started. */
@@ -157,39 +156,38 @@ final class RecorderGroup {
 
     /** Whether any recorder is still reopening an existing run, and so may replace that run's index file. */
     boolean isAnyResuming() {
-        return recordingsByShard.values().stream().flatMap(Recording::recorders).anyMatch(ShardRecorder::isResuming);
+        return allRecorders().anyMatch(ShardRecorder::isResuming);
     }
 
     /** Makes each recorder close its current AOF file within a second. */
     void requestRotation() {
-        recordingsByShard.values().stream().flatMap(Recording::recorders).forEach(ShardRecorder::requestRotation);
+        allRecorders().forEach(ShardRecorder::requestRotation);
     }
 
     /** Whether an error has ended any recorder's thread. */
     boolean hasAnyDied() {
-        return recordingsByShard.values().stream().flatMap(Recording::recorders).anyMatch(ShardRecorder::hasDied);
+        return allRecorders().anyMatch(ShardRecorder::hasDied);
     }
 
     /** Whether any recorder has received data that a restore could not read. */
     boolean hasAnyUnreadableData() {
-        return recordingsByShard.values().stream()
-                .flatMap(Recording::recorders)
-                .anyMatch(ShardRecorder::hasUnreadableData);
+        return allRecorders().anyMatch(ShardRecorder::hasUnreadableData);
     }
 
     /** The runs that are being written. */
     Set<Path> activeRuns() {
-        return recordingsByShard.values().stream()
-                .flatMap(Recording::recorders)
+        return allRecorders()
                 .map(ShardRecorder::runFolder)
                 .filter(Objects::nonNull)
                 .collect(Collectors.toSet());
     }
 
     void stopAll() throws InterruptedException {
-        stopAndJoin(recordingsByShard.values().stream()
-                .flatMap(Recording::recorders)
-                .toList());
+        stopAndJoin(allRecorders().toList());
+    }
+
+    private Stream<ShardRecorder> allRecorders() {
+        return recordingsByShard.values().stream().flatMap(Recording::recorders);
     }
 
     private static void stopAndJoin(List<ShardRecorder> recorders) throws InterruptedException {

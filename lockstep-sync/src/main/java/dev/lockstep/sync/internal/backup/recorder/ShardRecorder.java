@@ -63,10 +63,8 @@ final class ShardRecorder {
     /**
      * What all recorders of a backup share.
      *
-     * @param archive the locked backup folder
      * @param snapshotInterval the age at which a new snapshot is due
      * @param incidents is notified of flushes, and saves a restore point before each
-     * @param commandResolver finds the standard names of commands renamed with {@code rename-command}
      * @param events receives a line for each new run
      * @param warnings receives a line for each failure
      */
@@ -195,25 +193,19 @@ final class ShardRecorder {
                 } catch (OutOfMemoryError e) {
                     // The same command would be sent again. A snapshot skips past it, and its values need not fit into
                     // the heap.
-                    runFolder = null;
-                    resuming = false;
-                    warn("is taking a new snapshot, because a command does not fit in the heap. Increase the Java heap"
-                            + " with -Xmx");
-                    Thread.sleep(snapshotBackoff.toMillis());
+                    abandonRun("is taking a new snapshot, because a command does not fit in the heap. Increase the"
+                            + " Java heap with -Xmx");
                 } catch (UnreadableDataException e) {
                     // The same bytes would be sent again.
-                    runFolder = null;
-                    resuming = false;
                     hasUnreadableData = true;
-                    warn("needs a new snapshot. " + e.getMessage());
-                    Thread.sleep(snapshotBackoff.toMillis());
+                    abandonRun("needs a new snapshot. " + e.getMessage());
                 } catch (IOException | RetryLaterException | RuntimeException e) {
                     resuming = false; // on a full disk it can resume only after old runs are deleted
                     if (!stopped) {
                         warn(describeProblem(e));
                         long tooFewBytes = Math.min(freeBytesBefore, freeBytes());
                         // Each snapshot costs the source a fork, so a disk that stays full must not ask for many.
-                        Thread.sleep((runFolder == null ? snapshotBackoff : RETRY_DELAY).toMillis());
+                        Thread.sleep(runFolder == null ? snapshotBackoff : RETRY_DELAY);
                         if (runFolder == null && String.valueOf(e.getMessage()).contains("No space left")) {
                             awaitFreeSpaceAbove(tooFewBytes);
                         }
@@ -225,13 +217,21 @@ final class ShardRecorder {
         }
     }
 
+    /** Makes the next attempt begin with a snapshot, and waits until that is due. */
+    private void abandonRun(String problem) throws InterruptedException {
+        runFolder = null;
+        resuming = false;
+        warn(problem);
+        Thread.sleep(snapshotBackoff);
+    }
+
     /** Waits for at most the longest backoff, since the next snapshot may be smaller. */
     private void awaitFreeSpaceAbove(long bytes) throws InterruptedException {
         for (long left = MAX_SNAPSHOT_BACKOFF.minus(snapshotBackoff).dividedBy(RETRY_DELAY);
                 left > 0 && !stopped && freeBytes() <= bytes + (1 << 20);
                 left--) {
             warn("has no space for a snapshot in " + context.archive.folder() + ". Free up space on that disk");
-            Thread.sleep(RETRY_DELAY.toMillis());
+            Thread.sleep(RETRY_DELAY);
         }
     }
 
@@ -330,15 +330,10 @@ final class ShardRecorder {
         SnapshotBytes snapshot = Objects.requireNonNull(generation.snapshot());
         StreamStart origin = generation.origin();
         Path folder = context.archive.newRunPath(shard, context.clock.instant());
-        RunWriter writer = RunWriter.create(
-                folder,
-                context.archive.sessionId(),
-                snapshot,
-                new StreamStart(
-                        origin.replicationId(),
-                        origin.offset(),
-                        RdbSplitter.factsOf(snapshot).streamDatabase()),
-                context.clock.instant());
+        int database = RdbSplitter.factsOf(snapshot).streamDatabase();
+        StreamStart start = new StreamStart(origin.replicationId(), origin.offset(), database);
+        RunWriter writer =
+                RunWriter.create(folder, context.archive.sessionId(), snapshot, start, context.clock.instant());
         snapshotOffset = origin.offset();
         endOffset = snapshotOffset;
         runFolder = folder;
@@ -362,10 +357,11 @@ final class ShardRecorder {
             CommandStream stream =
                     new CommandStream(generation.stream(), from.offset(), from.database(), Long.MAX_VALUE);
             Instant startedAt = context.clock.instant();
-            for (boolean more = true; more && !stopped; ) {
+            boolean hasEnded = false;
+            while (!hasEnded && !stopped) {
                 boolean hasNewerGeneration = spool.current() != generation;
-                // Continue until a newer generation exists and this one is fully read.
-                more = !appendUntilCommitDue(stream, writer, generation, imports) || !hasNewerGeneration;
+                boolean hasReadAll = appendUntilCommitDue(stream, writer, generation, imports);
+                hasEnded = hasNewerGeneration && hasReadAll;
                 Instant now = context.clock.instant();
                 writer.commit(now, rotationRequested.getAndSet(false));
                 streaming = source.state() instanceof SourceState.Streaming state && state.generation() == generation;
@@ -479,17 +475,16 @@ final class ShardRecorder {
         }
         return switch (command) {
             case PUBLISH, SPUBLISH, PING, REPLCONF, OPINFO, CLUSTER_SETSLOT, CLUSTER_SYNCSLOTS -> null;
-            default ->
-                CanonicalForm.hasRelativeExpiry(command, args)
-                        ? CanonicalForm.of(
-                                command,
-                                args,
-                                unit.database(index),
-                                poller.timeline()
-                                        .partAt(unit.endOffset(), generation.arrivals())
-                                        .arrivalMillis()
-                                        .orElse(context.clock.millis()))
-                        : args;
+            default -> {
+                if (!CanonicalForm.hasRelativeExpiry(command, args)) {
+                    yield args;
+                }
+                long executedAtMillis = poller.timeline()
+                        .partAt(unit.endOffset(), generation.arrivals())
+                        .arrivalMillis()
+                        .orElse(context.clock.millis());
+                yield CanonicalForm.of(command, args, unit.database(index), executedAtMillis);
+            }
         };
     }
 

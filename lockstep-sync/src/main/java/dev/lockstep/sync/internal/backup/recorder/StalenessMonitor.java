@@ -15,8 +15,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Maintains a backup's {@link StaleMarkerFile}. A backup is stale if its source no longer gets the application's writes: the application
  * uses another primary, another server has taken the source's address, a cut-over has closed the source, or it is the target of a sync that
- * has stopped. The backup
- * continues regardless, since other clients may still write there. Confined to one thread.
+ * has stopped. The backup continues regardless, since other clients may still write there. Confined to one thread.
  */
 final class StalenessMonitor implements AutoCloseable {
 
@@ -67,9 +66,10 @@ final class StalenessMonitor implements AutoCloseable {
             }
             // A running sync renews a lease in its target. If that lease has only just gone missing, the sync may be
             // restarting, so the verdict is pending. If the source has not responded, the marker stays as it is.
-            if (stoppedCopyDetector.isLeaseMissing() || !stoppedCopyDetector.hasResponded()) {
+            boolean isPending = stoppedCopyDetector.isLeaseMissing();
+            if (isPending || !stoppedCopyDetector.hasResponded()) {
                 freshSince = null;
-                return !stoppedCopyDetector.isLeaseMissing();
+                return !isPending;
             }
             freshSince = freshSince == null || freshSince.isAfter(now) ? now : freshSince;
             if (latestRestorable == null || !latestRestorable.isAfter(freshSince)) {

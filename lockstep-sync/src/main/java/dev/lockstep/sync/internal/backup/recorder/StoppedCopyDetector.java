@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.backup.recorder;
 
 import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.internal.transfer.source.SourceNodes;
 import dev.lockstep.sync.internal.transfer.state.CopyLiveness;
@@ -12,7 +13,6 @@ import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -79,7 +79,7 @@ final class StoppedCopyDetector implements AutoCloseable {
         if (now.isBefore(polledAt) || !now.isBefore(polledAt.plus(interval))) {
             Duration elapsed = now.isBefore(polledAt) ? Duration.ZERO : Duration.between(polledAt, now);
             polledAt = now;
-            readWriters().ifPresent(writers -> update(writers, elapsed));
+            readWriters(elapsed);
         }
         return downtimeByDescription.entrySet().stream()
                 .filter(entry -> entry.getValue().isStale())
@@ -103,11 +103,8 @@ final class StoppedCopyDetector implements AutoCloseable {
         downtimeByDescription.values().removeIf(downtime -> downtime.uptime.compareTo(STABLE_AFTER) >= 0);
     }
 
-    /**
-     * Reads the registered writers. Returns an empty list if the source is unavailable, which resets all downtimes. Returns an empty
-     * Optional if the source refuses the commands, which leaves the last verdict in place.
-     */
-    private Optional<List<CopyLiveness.Writer>> readWriters() throws InterruptedException {
+    /** Updates the downtimes from the registered writers. If the source refuses the commands, the last verdict stays in place. */
+    private void readWriters(Duration elapsed) throws InterruptedException {
         List<Shard> shards = source.shardsWithSlots();
         try {
             List<CopyLiveness.Writer> writers = shards.isEmpty()
@@ -117,12 +114,12 @@ final class StoppedCopyDetector implements AutoCloseable {
             interval = writers.isEmpty() ? IDLE_INTERVAL : Duration.ZERO;
             refused = false;
             wasSyncTarget = !writers.isEmpty();
-            return Optional.of(writers);
+            update(writers, elapsed);
         } catch (RetryLaterException e) { // a sync cannot renew its lease now either, so its grace period restarts
             nodes.close();
             lastPollSucceeded = false;
             interval = Duration.ZERO;
-            return Optional.of(List.of());
+            downtimeByDescription.clear();
         } catch (OperatorNeededException e) {
             if (!refused) {
                 events.accept(
@@ -133,21 +130,16 @@ final class StoppedCopyDetector implements AutoCloseable {
             lastPollSucceeded = true;
             refused = true;
             interval = wasSyncTarget ? IDLE_INTERVAL : REFUSED_INTERVAL;
-            return Optional.empty();
         }
     }
 
     private static String describe(CopyLiveness.Writer writer) {
-        String options = (writer.metadataKeys().isNamed()
-                        ? " --copy-name " + writer.metadataKeys().name()
-                        : "")
+        MetadataKeys keys = writer.metadataKeys();
+        String options = (keys.isNamed() ? " --copy-name " + keys.name() : "")
                 + (writer.member().isOnly() ? "" : " --member " + writer.member());
         Message reason = options.isEmpty()
-                ? Message.of("sync.stale.sync-stopped", writer.metadataKeys().prefix())
-                : Message.of(
-                        "sync.stale.sync-stopped-with",
-                        options.strip(),
-                        writer.metadataKeys().prefix());
+                ? Message.of("sync.stale.sync-stopped", keys.prefix())
+                : Message.of("sync.stale.sync-stopped-with", options.strip(), keys.prefix());
         return reason.toString();
     }
 

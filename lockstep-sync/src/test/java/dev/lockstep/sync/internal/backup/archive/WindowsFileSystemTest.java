@@ -67,7 +67,7 @@ class WindowsFileSystemTest {
 
     @Test
     void aFileIsStillSynced() {
-        assertThatThrownBy(() -> PrivateFiles.force(windows.getPath("C:\\missing")))
+        assertThatThrownBy(() -> Disk.forceFile(windows.getPath("C:\\missing")))
                 .isInstanceOf(NoSuchFileException.class);
     }
 

@@ -34,7 +34,8 @@ class FolderMaintenanceTest {
                     new ShardRecorder.Context(
                             made.archive, Duration.ofDays(1), clock, null, null, event -> {}, warnings::add),
                     made.log,
-                    true);
+                    true,
+                    FolderMaintenance::hasRoom);
             ClosedFileUploader closed = new ClosedFileUploader(
                     made.folder, false, List.of(), Duration.ofHours(1), clock, tidying::onSlowUpload);
             tidying.protect(new FolderMaintenance.Protection.ActiveRuns(Set.of()));
