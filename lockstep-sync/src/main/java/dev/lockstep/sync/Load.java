@@ -24,10 +24,8 @@ import java.util.function.UnaryOperator;
 public final class Load {
 
     private final LoadSource source;
-
     private final Deployment target;
     private final CopyOptions options;
-
     private final LoadOptions loadOptions;
     private final LoadListener listener;
 
@@ -164,11 +162,11 @@ public final class Load {
      * @throws InterruptedException if the thread is interrupted; the listener is warned if the target holds a part of the data
      */
     public LoadResult run() throws InterruptedException {
-        return new LoadRun(options, loadOptions, listener).run(source, target, /* writesData= */ true);
+        return LoadRun.run(source, target, options, loadOptions, listener, /* writesData= */ true);
     }
 
     /** A dry run of {@link #run}: changes no data, but holds the lease that keeps other loads and copies out of the target. */
     public LoadResult check() throws InterruptedException {
-        return new LoadRun(options, loadOptions, listener).run(source, target, /* writesData= */ false);
+        return LoadRun.run(source, target, options, loadOptions, listener, /* writesData= */ false);
     }
 }

@@ -30,9 +30,6 @@ import org.jspecify.annotations.Nullable;
 /**
  * Replays the commands of an AOF file into the target. In a dry run, it passes them to a {@code DryRunSink} for checking instead. Confined
  * to one thread.
- *
- * <p>A key whose expiry time has passed by now would vanish before its later commands are replayed. So all expiry times are replaced by
- * <em>provisional</em> times far in the future. The load sets the real times at its end.
  */
 final class AofCommandApplier implements AutoCloseable {
 
@@ -90,26 +87,29 @@ final class AofCommandApplier implements AutoCloseable {
         commandOffset = unit.startOffset();
         for (ApplyPlan.Step step :
                 planner.plan(unit, index, nameAtTarget != null).steps()) {
-            if (step instanceof ApplyPlan.Step.SlotLocal local) {
-                for (Map.Entry<Integer, List<TargetCommand>> slot :
-                        local.bySlot().entrySet()) {
-                    for (TargetCommand command : slot.getValue()) {
-                        RespCommand args = planner.withProvisionalTimes(command.args());
-                        if (nameAtTarget != null
-                                && args.argEquals(0, unit.command(index).name())) {
-                            args = args.withArg(0, nameAtTarget);
-                        }
-                        if (dryRunSink == null && NonBlockingRewriter.mayBlock(args)) {
-                            writeRewritten(
-                                    slot.getKey(),
-                                    List.of(new TargetCommand(command.database(), args, command.expected())));
-                        } else {
-                            forward(unit, slot.getKey(), command.database(), args);
-                        }
-                    }
+            switch (step) {
+                case ApplyPlan.Step.SlotLocal local -> applySlotLocal(local, unit, index, nameAtTarget);
+                case ApplyPlan.Step.CrossSlot crossSlot -> applyCrossSlot(crossSlot);
+            }
+        }
+    }
+
+    private void applySlotLocal(
+            ApplyPlan.Step.SlotLocal step, ReplicationUnit unit, int index, byte @Nullable [] nameAtTarget)
+            throws RetryLaterException, InterruptedException {
+        for (Map.Entry<Integer, List<TargetCommand>> slot : step.bySlot().entrySet()) {
+            for (TargetCommand command : slot.getValue()) {
+                RespCommand args = planner.withProvisionalTimes(command.args());
+                if (nameAtTarget != null
+                        && args.argEquals(0, unit.command(index).name())) {
+                    args = args.withArg(0, nameAtTarget);
                 }
-            } else if (step instanceof ApplyPlan.Step.CrossSlot crossSlot) {
-                applyCrossSlot(crossSlot);
+                if (dryRunSink == null && NonBlockingRewriter.mayBlock(args)) {
+                    TargetCommand blocking = new TargetCommand(command.database(), args, command.expected());
+                    writeRewritten(slot.getKey(), List.of(blocking));
+                } else {
+                    forward(unit, slot.getKey(), command.database(), args);
+                }
             }
         }
     }
@@ -149,7 +149,7 @@ final class AofCommandApplier implements AutoCloseable {
 
     private void writeRewritten(int slot, List<TargetCommand> commands)
             throws RetryLaterException, InterruptedException {
-        rewriter.rewrite(Map.of(slot, commands), any -> false, bySlot -> {
+        rewriter.rewrite(Map.of(slot, commands), _ -> false, bySlot -> {
             for (TargetCommand command : bySlot.getOrDefault(slot, List.of())) {
                 awaitMemoryAndGetWriter(slot, command.database(), command.args())
                         .writeCommand(commandOffset, command.database(), command.args());
@@ -188,8 +188,8 @@ final class AofCommandApplier implements AutoCloseable {
     /** Returns the slot's writer, once the target has memory for the command. */
     private SnapshotWriter awaitMemoryAndGetWriter(int slot, int database, RespCommand args)
             throws RetryLaterException, InterruptedException {
-        SnapshotWriter writer = writer(slot);
         TargetNode primary = primaries.nodeOf(slot);
+        SnapshotWriter writer = writers.computeIfAbsent(primary, node -> new SnapshotWriter(node, ignoresMissingKeys));
         if (memoryGuard.appliesTo(primary)) {
             // Charge the command's own size, and then what it allocates beyond that, as COPY or SETRANGE do. The guard
             // runs the callback before it measures the node's memory.
@@ -197,11 +197,6 @@ final class AofCommandApplier implements AutoCloseable {
             memoryGuard.admitGrowth(primary, database, args, () -> writer.flushAndAwait(commandOffset));
         }
         return writer;
-    }
-
-    private SnapshotWriter writer(int slot) {
-        return writers.computeIfAbsent(
-                primaries.nodeOf(slot), primary -> new SnapshotWriter(primary, ignoresMissingKeys));
     }
 
     /** Waits until the target has answered all commands, and selects database 0 again. */

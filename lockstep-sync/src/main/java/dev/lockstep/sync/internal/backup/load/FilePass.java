@@ -67,19 +67,20 @@ final class FilePass {
      */
     static final class TempKeysNeededException extends RuntimeException {}
 
+    private static final String FILTER_ADVICE = ". If your key or database filters are the cause, load the files"
+            + " unfiltered into a spare server, and sync the keys you need from there";
+
     private final Target target;
-    /** Gives keys and hash fields provisional expiry times far in the future, so that they do not expire during the replay. */
     private final LoadExpiries expiries;
-
     private final ProgressSink progress;
-    /** Finds the standard name of a command that the files have under a {@code rename-command} name, by querying the target. */
     private final CommandResolver resolver;
-
     private final FunctionLibraryTracker libraries = new FunctionLibraryTracker();
+    private final ScriptCache scripts = new ScriptCache();
     /** The target's names for commands renamed by {@code rename-command}, keyed by standard name. */
     private final Map<String, byte[]> targetCommandNames = new HashMap<>();
 
-    private final Map<String, byte[]> scriptsBySha = new HashMap<>();
+    /** The position in the current file up to which the progress has been reported. */
+    private long reportedPosition;
 
     FilePass(Target target, LoadExpiries expiries, ProgressSink progress) {
         this.target = target;
@@ -99,6 +100,7 @@ final class FilePass {
         targetCommandNames.putAll(resolver.findSharedRenames(server.server().secretNames()));
         for (VerifiedFile file : server.files()) {
             if (file.hasSnapshot()) {
+                reportedPosition = 0;
                 try {
                     new SnapshotPass().run(file);
                 } catch (IOException e) {
@@ -112,7 +114,6 @@ final class FilePass {
 
     private void applyCommands(VerifiedFile file, @Nullable BitSet slots)
             throws RetryLaterException, InterruptedException {
-
         FilePlanner planner = new FilePlanner(
                 target.targetAccess().capabilities(),
                 target.targetAccess().format(),
@@ -121,15 +122,14 @@ final class FilePass {
                 target.clocks().wallMillis(),
                 expiries.keyTimes(),
                 expiries.fieldTimes());
-        long[] reportedPosition = {file.snapshotEnd()};
+        reportedPosition = file.snapshotEnd();
         try (AofCommandApplier applier = new AofCommandApplier(target, planner)) {
-            OpaqueCommandForwarder forwarder = new OpaqueCommandForwarder(target, applier, resolver, scriptsBySha);
+            OpaqueCommandForwarder forwarder = new OpaqueCommandForwarder(target, applier, resolver, scripts);
             AofCommandReader.forEach(file, (unit, index) -> {
                 applier.setValueProgress(fraction -> {
                     long position = unit.startOffset() + (long) (fraction * (unit.endOffset() - unit.startOffset()));
-                    if (position > reportedPosition[0]) {
-                        progress.advanceWithinValue(position - reportedPosition[0]);
-                        reportedPosition[0] = position;
+                    if (position > reportedPosition) {
+                        progress.advanceWithinValue(newBytesUpTo(position));
                     }
                 });
                 try {
@@ -137,22 +137,23 @@ final class FilePass {
                         applyCommand(unit, index, applier, forwarder);
                     }
                 } catch (StreamStopsException e) {
-                    throw new OperatorNeededException(e.reason()
-                            + (target.targetAccess().selection().isAll()
-                                    ? ""
-                                    : ". If your key or database filters are the cause, load the files"
-                                            + " unfiltered into a spare server, and sync the keys you need"
-                                            + " from there"));
+                    boolean isFiltered = !target.targetAccess().selection().isAll();
+                    throw new OperatorNeededException(e.reason() + (isFiltered ? FILTER_ADVICE : ""));
                 }
-                progress.advance(unit.endOffset() - reportedPosition[0]);
-                reportedPosition[0] = unit.endOffset();
+                progress.advance(unit.endOffset() - reportedPosition);
+                reportedPosition = unit.endOffset();
             });
             applier.flushAndAwait();
         } catch (TargetRefusedException e) {
-            throw AofCommandReader.loadError(
-                    file, e.position() < 0 ? reportedPosition[0] : e.position(), e.getMessage());
+            throw AofCommandReader.loadError(file, e.position() < 0 ? reportedPosition : e.position(), e.getMessage());
         }
         expiries.recordFieldTimes(planner.wroteProvisionalFieldTimes());
+    }
+
+    private long newBytesUpTo(long position) {
+        long bytes = Math.max(0, position - reportedPosition);
+        reportedPosition += bytes;
+        return bytes;
     }
 
     /** Such a command would cost a scan of the target, and remove nothing. */
@@ -162,7 +163,6 @@ final class FilePass {
                 && !SlotRange.toSet(EffectDecision.slotRanges(args)).intersects(slots);
     }
 
-    /** Applies the command at this index of a unit. */
     private void applyCommand(
             ReplicationUnit unit, int index, AofCommandApplier applier, OpaqueCommandForwarder forwarder)
             throws RetryLaterException, InterruptedException {
@@ -230,8 +230,6 @@ final class FilePass {
     /** The part of the pass that concerns one snapshot. */
     private final class SnapshotPass implements SnapshotCopier.Callbacks {
 
-        private long reportedPosition;
-
         void run(VerifiedFile file) throws IOException, RetryLaterException, InterruptedException {
             try {
                 copy(file.snapshot());
@@ -264,7 +262,6 @@ final class FilePass {
             if (dryRun != null) {
                 copier.enableDryRun(dryRun);
             }
-            // Start at the beginning of the snapshot (position 0).
             copier.run(0, this);
             if (dryRun != null) {
                 dryRun.memory().addSourceUsedBytes(copier.facts().number("used-mem", 0));
@@ -278,13 +275,10 @@ final class FilePass {
         @Override
         public boolean acceptKey(int database, ByteBuffer name) {
             DatabaseKey key = new DatabaseKey(database, name);
-            if (target.selection().databaseAtTarget(database)
-                            >= target.targetAccess().databaseCount()
-                    && !key.isMetadataKey()) {
+            int databaseCount = target.targetAccess().databaseCount();
+            if (target.selection().databaseAtTarget(database) >= databaseCount && !key.isMetadataKey()) {
                 throw new OperatorNeededException("There is no database for the " + key + ": the target has only "
-                        + (target.targetAccess().databaseCount() == 1
-                                ? "database 0"
-                                : target.targetAccess().databaseCount() + " databases")
+                        + (databaseCount == 1 ? "database 0" : databaseCount + " databases")
                         + ". Map the key's database to another with --map-database, or leave it out of --databases");
             }
             ReplayFilter filter = target.filter();
@@ -312,12 +306,6 @@ final class FilePass {
         public void onValueSent(long start, long end, double fraction)
                 throws RetryLaterException, InterruptedException {
             progress.advanceWithinValue(newBytesUpTo(start + (long) ((end - start) * fraction)));
-        }
-
-        private long newBytesUpTo(long position) {
-            long bytes = Math.max(0, position - reportedPosition);
-            reportedPosition += bytes;
-            return bytes;
         }
     }
 }

@@ -91,7 +91,7 @@ public final class FilePlanner {
      * @throws OperatorNeededException if the target cannot reproduce the command
      */
     public void check(ReplicationUnit unit, int index) throws RetryLaterException, InterruptedException {
-        for (ApplyPlan.Step step : plan(unit, index, false).steps()) {
+        for (ApplyPlan.Step step : plan(unit, index, /* isRenamed= */ false).steps()) {
             if (step instanceof ApplyPlan.Step.SlotLocal local) {
                 local.bySlot()
                         .values()
@@ -108,9 +108,10 @@ public final class FilePlanner {
     ApplyPlan plan(ReplicationUnit unit, int index, boolean isRenamed)
             throws RetryLaterException, InterruptedException {
         ReplicatedCommand renamed = isRenamed ? ReplicatedCommand.of(unit.command(index)) : null;
+        ApplyPlanner chosen =
+                renamed == null ? planner : plannersForRenamed.computeIfAbsent(renamed, this::plannerSupporting);
         // The lambda is the handler for unknown commands, and handles none.
-        return (renamed == null ? planner : plannersForRenamed.computeIfAbsent(renamed, this::plannerSupporting))
-                .plan(UnitMapping.map(unit.withOnlyCommand(index), selection), (database, command) -> false);
+        return chosen.plan(UnitMapping.map(unit.withOnlyCommand(index), selection), (_, _) -> false);
     }
 
     /** A planner for a target that has this command, although under another name. */

@@ -79,14 +79,14 @@ final class FlushDetector {
                 .filter(each -> each.address().equals(address))
                 .findFirst()
                 .orElseThrow();
-        return targetAccess.databaseCount() == 1
-                || (targetAccess.selection().hasDatabase(0)
-                        && node.connection()
-                                        .call(
-                                                "GET",
-                                                targetAccess.metadataKeys().waitMarkerKey(primaries.anySlotOf(node)))
-                                        .bytes()
-                                == null);
+        if (targetAccess.databaseCount() == 1) {
+            return true;
+        }
+        if (!targetAccess.selection().hasDatabase(0)) {
+            return false;
+        }
+        String marker = targetAccess.metadataKeys().waitMarkerKey(primaries.anySlotOf(node));
+        return node.connection().call("GET", marker).bytes() == null;
     }
 
     private static Map<NodeAddress, FlushCounts> readCounts(TargetNodes primaries)

@@ -35,13 +35,19 @@ final class FunctionLibraryLoader {
     private static final byte[] INVALID_LIBRARY = ascii("lockstep only tries these libraries");
     private static final String INVALID_LIBRARY_ERROR = "Missing library metadata";
 
+    /** What FUNCTION RESTORE does with the target's libraries. */
+    private enum RestorePolicy {
+        APPEND,
+        FLUSH
+    }
+
     private final TargetAccess targetAccess;
     private final Consumer<String> warnings;
     private final Existing existing;
     private Map<String, byte[]> librariesToLoad = new LinkedHashMap<>();
 
-    /** FLUSH or APPEND; null to skip FUNCTION RESTORE. */
-    private @Nullable String restorePolicy;
+    /** Null to skip FUNCTION RESTORE. */
+    private @Nullable RestorePolicy restorePolicy;
 
     FunctionLibraryLoader(TargetAccess targetAccess, CopyOptions options, Consumer<String> warnings) {
         this.targetAccess = targetAccess;
@@ -59,47 +65,51 @@ final class FunctionLibraryLoader {
     void check(TargetNodes primaries, List<Map<String, byte[]>> librariesByServer)
             throws RetryLaterException, InterruptedException {
         librariesByServer.forEach(librariesToLoad::putAll);
+        boolean isPartialLoad = !targetAccess.selection().isAll();
         if (!targetAccess.format().supports(RdbFormat.REDIS_7)) {
-            if (!librariesToLoad.isEmpty() && targetAccess.selection().isAll()) {
+            if (!librariesToLoad.isEmpty() && !isPartialLoad) {
                 throw new OperatorNeededException("The files contain the function libraries " + names(librariesToLoad)
                         + ", but the target does not support functions. Use Redis 7.0 or later as the target."
                         + " Alternatively, add any key filter, such as --exclude 'lockstep:*': a filtered load skips the"
                         + " libraries");
-            } else if (!librariesToLoad.isEmpty()) {
-                warn("Skipping the function libraries in the files, because the target does not support functions."
-                        + " They require Redis 7.0 or later");
             }
+            warnOfSkipping("the target does not support functions. They require Redis 7.0 or later");
             return;
         }
         Map<String, byte[]> atTarget = librariesOf(primaries);
-        if (!targetAccess.selection().isAll() && (atTarget == null || !atTarget.isEmpty())) {
-            // Applications may be using the target of a partial load, so its libraries must not be replaced with older
-            // code.
-            if (!librariesToLoad.isEmpty()) {
-                warn("Skipping the function libraries in the files, because the target already has libraries and this"
-                        + " is a partial load (keys are filtered or mapped)");
-            }
-            return;
+        if (isPartialLoad && (atTarget == null || !atTarget.isEmpty())) {
+            // Applications may be using the target, so its libraries must not be replaced with older code.
+            warnOfSkipping("the target already has libraries and this is a partial load (keys are filtered or mapped)");
+        } else if (existing == Existing.KEEP) {
+            selectMissingLibraries(primaries, atTarget == null ? Map.of() : atTarget);
+        } else {
+            selectAllLibraries(primaries, atTarget, librariesByServer);
         }
+    }
+
+    private void warnOfSkipping(String reason) {
+        if (!librariesToLoad.isEmpty()) {
+            warnings.accept("Skipping the function libraries in the files, because " + reason);
+        }
+    }
+
+    /** @param atTarget null if the user may not list them */
+    private void selectAllLibraries(
+            TargetNodes primaries, @Nullable Map<String, byte[]> atTarget, List<Map<String, byte[]>> librariesByServer)
+            throws RetryLaterException, InterruptedException {
         Map<String, byte[]> targetLibraries = new LinkedHashMap<>(atTarget == null ? Map.of() : atTarget);
-        if (existing == Existing.KEEP) {
-            selectMissingLibraries(primaries, targetLibraries);
-            return;
-        }
         boolean replacesAll = existing != Existing.FAIL;
         if (!replacesAll) {
             requireSameCode(targetLibraries);
         }
-        // No dry run is needed if there is nothing to add or remove.
-        String error = librariesToLoad.isEmpty() && (!replacesAll || targetLibraries.isEmpty())
-                ? null
-                : findRestoreError(primaries, replacesAll ? Map.of() : targetLibraries, librariesToLoad);
+        Map<String, byte[]> kept = replacesAll ? Map.of() : targetLibraries;
+        boolean mayChange = !librariesToLoad.isEmpty() || (replacesAll && !targetLibraries.isEmpty());
+        String error = mayChange ? findRestoreError(primaries, kept, librariesToLoad) : null;
         // If the shards' libraries conflict with each other, fall back to the first shard's.
         if (error != null
                 && !librariesToLoad.keySet().equals(librariesByServer.getFirst().keySet())
-                && findRestoreError(primaries, replacesAll ? Map.of() : targetLibraries, librariesByServer.getFirst())
-                        == null) {
-            warn("The shards had conflicting function libraries (" + error
+                && findRestoreError(primaries, kept, librariesByServer.getFirst()) == null) {
+            warnings.accept("The shards had conflicting function libraries (" + error
                     + "). Only the first shard's libraries are loaded");
             librariesToLoad = librariesByServer.getFirst();
             error = null;
@@ -108,7 +118,7 @@ final class FunctionLibraryLoader {
         // Without an error, FUNCTION RESTORE is needed only if it adds or removes a library.
         targetLibraries.keySet().removeAll(librariesToLoad.keySet());
         if (error != null && librariesToLoad.isEmpty()) {
-            warn("Cannot remove the target's function libraries " + names(targetLibraries) + ": " + error
+            warnings.accept("Cannot remove the target's function libraries " + names(targetLibraries) + ": " + error
                     + ". They are not in the files, but will remain on the target");
         } else if (error != null) {
             throw new OperatorNeededException(
@@ -119,13 +129,13 @@ final class FunctionLibraryLoader {
                                     : ". Check that the target's version supports their code, and that the user has"
                                             + " +function|restore"));
         } else if (replacesAll && !targetLibraries.isEmpty()) {
-            warn("The target's function libraries " + names(targetLibraries) + " will be removed, because they are not"
-                    + " in the files");
-            restorePolicy = "FLUSH";
+            warnings.accept("The target's function libraries " + names(targetLibraries)
+                    + " will be removed, because they are not in the files");
+            restorePolicy = RestorePolicy.FLUSH;
         } else if (!librariesToLoad.isEmpty()) {
-            restorePolicy = replacesAll ? "FLUSH" : "APPEND";
+            restorePolicy = replacesAll ? RestorePolicy.FLUSH : RestorePolicy.APPEND;
         } else if (replacesAll && atTarget == null) {
-            warn("The files contain no function libraries. Any libraries on the target are kept,"
+            warnings.accept("The files contain no function libraries. Any libraries on the target are kept,"
                     + " because the target user is not allowed to list them");
         }
     }
@@ -152,12 +162,12 @@ final class FunctionLibraryLoader {
                 String error = findRestoreError(primaries, atTarget, missing);
                 if (error != null) {
                     missing.remove(library.getKey());
-                    warn("Skipping the function library " + library.getKey() + ": " + error);
+                    warnings.accept("Skipping the function library " + library.getKey() + ": " + error);
                 }
             }
         }
         librariesToLoad = missing;
-        restorePolicy = missing.isEmpty() ? null : "APPEND";
+        restorePolicy = missing.isEmpty() ? null : RestorePolicy.APPEND;
     }
 
     /** The libraries of all primaries; null if the user may not list them. */
@@ -190,12 +200,13 @@ final class FunctionLibraryLoader {
         List<byte[]> codes = new ArrayList<>(all.values());
         codes.add(INVALID_LIBRARY);
         for (ServerConnection node : primaries.connections()) {
-            if (node.callOrError(restoreCommand(codes, "APPEND")) instanceof Reply.Failure failure
+            if (node.callOrError(restoreCommand(codes, RestorePolicy.APPEND)) instanceof Reply.Failure failure
                     && !failure.text().contains(INVALID_LIBRARY_ERROR)) {
                 if (!failure.isTransient()) {
                     return node + " returned " + failure.text();
                 }
-                warn("Cannot check in advance whether " + node + " accepts the function libraries: " + failure.text());
+                warnings.accept("Cannot check in advance whether " + node + " accepts the function libraries: "
+                        + failure.text());
             }
         }
         return null;
@@ -206,7 +217,7 @@ final class FunctionLibraryLoader {
             return;
         }
         for (ServerConnection node : primaries.connections()) {
-            if (!restorePolicy.equals("APPEND")) {
+            if (restorePolicy == RestorePolicy.FLUSH) {
                 node.call(restoreCommand(librariesToLoad.values(), restorePolicy));
                 continue;
             }
@@ -219,15 +230,11 @@ final class FunctionLibraryLoader {
         }
     }
 
-    private static RespCommand restoreCommand(Collection<byte[]> codes, String restorePolicy) {
-        return RespCommand.of(ascii("FUNCTION"), ascii("RESTORE"), LibraryPayload.of(codes), ascii(restorePolicy));
+    private static RespCommand restoreCommand(Collection<byte[]> codes, RestorePolicy policy) {
+        return RespCommand.of(ascii("FUNCTION"), ascii("RESTORE"), LibraryPayload.of(codes), ascii(policy.name()));
     }
 
     private static String names(Map<String, byte[]> libraries) {
         return "'" + String.join("', '", libraries.keySet()) + "'";
-    }
-
-    private void warn(String text) {
-        warnings.accept(text);
     }
 }

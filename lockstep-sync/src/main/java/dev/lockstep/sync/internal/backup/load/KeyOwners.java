@@ -31,11 +31,10 @@ final class KeyOwners {
 
     private final TargetAccess targetAccess;
     private final Map<VerifiedServerData, ServerKeys> byServer = new LinkedHashMap<>();
-    private final KeyHashSet allKeys;
+    private final KeyHashSet allKeys = KeyHashes.newSet();
 
     KeyOwners(TargetAccess targetAccess) {
         this.targetAccess = targetAccess;
-        this.allKeys = KeyHashes.newSet();
     }
 
     /** @throws OperatorNeededException if two servers hold the same key */

@@ -32,9 +32,7 @@ final class LoadExpiries {
 
     private static final String HSCAN_COUNT = "500";
 
-    /** Whether keys first get provisional times. */
     private final boolean provisional;
-
     private final LongSupplier wallClockMillis;
     private final OptionalLong asOfMillis;
     /** A reversible mapping from real to provisional expiry times. Hash fields have their own mapping. */
@@ -193,10 +191,10 @@ final class LoadExpiries {
                 next.add(new HashCursor(cursors.get(i).key, page.cursor()));
             }
             List<byte[]> names = page.keys();
-            List<byte[]> args = new ArrayList<>(
-                    List.of(ascii("HPEXPIRETIME"), cursors.get(i).key, ascii("FIELDS"), ascii("" + names.size())));
-            args.addAll(names);
             if (!names.isEmpty()) {
+                List<byte[]> args = new ArrayList<>(
+                        List.of(ascii("HPEXPIRETIME"), cursors.get(i).key, ascii("FIELDS"), ascii("" + names.size())));
+                args.addAll(names);
                 queries.add(RespCommand.of(args.toArray(byte[][]::new)));
             }
         }
@@ -213,21 +211,13 @@ final class LoadExpiries {
                         .put(key)
                         .put(name)
                         .array();
+                long provisionalMillis = times.get(field).number(-1);
                 // A negative database number keeps fields apart from keys in the set.
-                long timeMillis = realExpiryMillis(
-                        finalized,
-                        fieldTimes,
-                        -1 - database,
-                        keyAndField,
-                        times.get(field).number(-1));
-                if (timeMillis >= 0) {
-                    changes.add(RespCommand.of(
-                            ascii("HPEXPIREAT"),
-                            key,
-                            ascii(Long.toString(timeMillis)),
-                            ascii("FIELDS"),
-                            ascii("1"),
-                            name));
+                long realMillis =
+                        realExpiryMillis(finalized, fieldTimes, -1 - database, keyAndField, provisionalMillis);
+                if (realMillis >= 0) {
+                    byte[] time = ascii(Long.toString(realMillis));
+                    changes.add(RespCommand.of(ascii("HPEXPIREAT"), key, time, ascii("FIELDS"), ascii("1"), name));
                 }
             }
         }

@@ -33,11 +33,11 @@ final class LoadFiles implements AutoCloseable {
     void verify() throws InterruptedException {
         reporter.beginPhase(LoadListener.Phase.READ, 0);
         long heapBytes = Runtime.getRuntime().maxMemory();
+        long largeCommandBytes = heapBytes / LARGE_COMMAND_HEAP_DIVISOR;
         Lock largeCommandLock = new ReentrantLock();
         forEachServer(
-                ParallelRunner.forHeap(heapBytes, heapBytes / LARGE_COMMAND_HEAP_DIVISOR),
-                (server, progress) ->
-                        verifyServer(server, progress, largeCommandLock, heapBytes / LARGE_COMMAND_HEAP_DIVISOR));
+                ParallelRunner.forHeap(heapBytes, largeCommandBytes),
+                (server, progress) -> verifyServer(server, progress, largeCommandLock, largeCommandBytes));
         servers.forEach(server -> server.warnings().forEach(reporter::warn));
     }
 
@@ -98,12 +98,11 @@ final class LoadFiles implements AutoCloseable {
 
     /** Returns a runner whose threads can each buffer the files' largest command within a heap of this size. */
     ParallelRunner newRunner(long heapBytes) {
-        return ParallelRunner.forHeap(
-                heapBytes,
-                servers.stream()
-                        .mapToLong(VerifiedServerData::maxCommandBytes)
-                        .max()
-                        .orElse(0));
+        long maxCommandBytes = servers.stream()
+                .mapToLong(VerifiedServerData::maxCommandBytes)
+                .max()
+                .orElse(0);
+        return ParallelRunner.forHeap(heapBytes, maxCommandBytes);
     }
 
     List<VerifiedServerData> servers() {

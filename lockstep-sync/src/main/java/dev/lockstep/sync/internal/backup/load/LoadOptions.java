@@ -51,14 +51,9 @@ public record LoadOptions(
     }
 
     public LoadOptions requiringFit(boolean require) {
+        FitRequirement next = require ? FitRequirement.ALWAYS : FitRequirement.NEVER;
         return new LoadOptions(
-                asOfMillis,
-                isSingleSource,
-                salvages,
-                allowsEviction,
-                ignoresMemory,
-                require ? FitRequirement.ALWAYS : FitRequirement.NEVER,
-                replaysInPlace);
+                asOfMillis, isSingleSource, salvages, allowsEviction, ignoresMemory, next, replaysInPlace);
     }
 
     public LoadOptions replayingInPlace(boolean inPlace) {

@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
 /** Checks that the target knows and permits the commands of a load, without running any. Confined to one thread. */
 final class LoadPermissions {
 
-    /* Queuing needs no special permission, and works before Redis 7.0 too. So ACL DRYRUN is only the fallback, for a user who may not
-     * use MULTI. */
+    /* A command is probed by queuing it in a transaction that never runs. That needs no special permission, and works before Redis 7.0
+     * too. So ACL DRYRUN is only the fallback, for a user who may not use MULTI. */
 
     /** The queue counts for the server's client-query-buffer-limit, which is at least 1 MB. */
     private static final int MAX_QUEUED_BYTES = 256 << 10;
@@ -66,7 +66,7 @@ final class LoadPermissions {
     /** Whether no primary is known to refuse a command. */
     boolean isPermitted(String... args) throws RetryLaterException, InterruptedException {
         for (NodePermissions node : nodes.values()) {
-            if (node.findRefusals(List.of(RespCommand.of(args))).getFirst() != null) {
+            if (!node.findRefusals(List.of(RespCommand.of(args))).isEmpty()) {
                 return false;
             }
         }
@@ -105,10 +105,8 @@ final class LoadPermissions {
                     ? null
                     : primary.connection().callOrError("ACL", "WHOAMI").string();
             // A user who may write two arbitrary keys is assumed to have no key restrictions.
-            canAccessAllKeys =
-                    findRefusals(List.of(RespCommand.of("INCR", "\u0001"), RespCommand.of("INCR", "~any key~")))
-                            .stream()
-                            .allMatch(Objects::isNull);
+            List<RespCommand> writes = List.of(RespCommand.of("INCR", "\u0001"), RespCommand.of("INCR", "~any key~"));
+            canAccessAllKeys = findRefusals(writes).isEmpty();
         }
 
         void require(RespCommand args) throws RetryLaterException, InterruptedException {
@@ -140,14 +138,7 @@ final class LoadPermissions {
             if (pending.isEmpty()) {
                 return;
             }
-            Map<String, String> refused = new LinkedHashMap<>();
-            List<@Nullable String> refusals = findRefusals(pending);
-            for (int i = 0; i < pending.size(); i++) {
-                String reason = refusals.get(i);
-                if (reason != null) {
-                    refused.putIfAbsent(pending.get(i).name(), reason);
-                }
-            }
+            Map<String, String> refused = findRefusals(pending);
             if (!refused.isEmpty()) {
                 throw permissionError(refused);
             }
@@ -163,17 +154,19 @@ final class LoadPermissions {
                             + " commands are renamed or disabled, use another target");
         }
 
-        /** The node's error for each command. An element is null if the command is permitted, or if probing is impossible. */
-        List<@Nullable String> findRefusals(List<RespCommand> commands)
-                throws RetryLaterException, InterruptedException {
+        /** The node's first error for each name of a refused command. Empty also if probing is impossible. */
+        Map<String, String> findRefusals(List<RespCommand> commands) throws RetryLaterException, InterruptedException {
             List<Reply> replies = probe(commands);
             if (replies.isEmpty()) {
                 warnings.accept("Cannot check whether " + primary.address()
                         + " permits the commands that the load uses. This check requires +multi +exec");
             }
-            List<@Nullable String> refusals = new ArrayList<>();
-            for (int i = 0; i < commands.size(); i++) {
-                refusals.add(replies.isEmpty() ? null : PermissionProbe.refusalIn(replies.get(i)));
+            Map<String, String> refusals = new LinkedHashMap<>();
+            for (int i = 0; i < replies.size(); i++) {
+                String reason = PermissionProbe.refusalIn(replies.get(i));
+                if (reason != null) {
+                    refusals.putIfAbsent(commands.get(i).name(), reason);
+                }
             }
             return refusals;
         }

@@ -63,14 +63,33 @@ public final class LoadRun {
                     + " been loaded. Repeat the load with --existing keep";
 
     private final CopyOptions options;
-    private final LoadOptions loadOptions;
     private final LoadReporter reporter;
+    private final LoadFiles files;
+    private final boolean writesData;
+    private final TargetLease lease;
+    private final TargetAccess targetAccess;
+    private final KeptKeyReporter keptKeys;
+    private final TargetLoader loader;
     private boolean targetChanged;
 
-    public LoadRun(CopyOptions options, LoadOptions loadOptions, LoadListener listener) {
+    private LoadRun(
+            LoadFiles files,
+            ServerAccess target,
+            CopyOptions options,
+            LoadOptions loadOptions,
+            LoadReporter reporter,
+            boolean writesData) {
         this.options = options;
-        this.loadOptions = loadOptions;
-        this.reporter = new LoadReporter(listener);
+        this.reporter = reporter;
+        this.files = files;
+        this.writesData = writesData;
+        this.lease = new TargetLease(target, "files", options, CLOCKS.wallMillis());
+        this.targetAccess = lease.newAccess(reporter::warn, CLOCKS.nanos());
+        // Permits are extra keys by which a copy blocks late writes of its lost connections. A load cannot use them,
+        // because it counts the target's keys and swaps databases outside of transactions.
+        targetAccess.fence().disablePermits();
+        this.keptKeys = new KeptKeyReporter(reporter.listener());
+        this.loader = new TargetLoader(targetAccess, options, CLOCKS, reporter::warn, files, loadOptions, keptKeys);
     }
 
     /**
@@ -78,7 +97,15 @@ public final class LoadRun {
      *
      * @param writesData false to stop after the dry run
      */
-    public LoadResult run(LoadSource source, Deployment target, boolean writesData) throws InterruptedException {
+    public static LoadResult run(
+            LoadSource source,
+            Deployment target,
+            CopyOptions options,
+            LoadOptions loadOptions,
+            LoadListener listener,
+            boolean writesData)
+            throws InterruptedException {
+        LoadReporter reporter = new LoadReporter(listener);
         try (NetworkThreads threads = NetworkThreads.start();
                 ServerAccess access = ServerAccess.open(target, threads, "lockstep-target");
                 LoadFiles files = new LoadFiles(source.findFiles(reporter::warn), reporter)) {
@@ -87,7 +114,7 @@ public final class LoadRun {
                 throw new OperatorNeededException(String.join(".\n", files.damageMessages())
                         + ".\nThe target is unchanged. " + source.damageAdvice(files.damagedFiles()));
             }
-            return checkAndLoad(files, access, writesData);
+            return new LoadRun(files, access, options, loadOptions, reporter, writesData).checkAndLoad();
         } catch (OperatorNeededException e) {
             throw SyncException.from(e);
         } finally {
@@ -95,56 +122,43 @@ public final class LoadRun {
         }
     }
 
-    private LoadResult checkAndLoad(LoadFiles files, ServerAccess target, boolean writesData)
-            throws InterruptedException {
-        TargetLease lease = new TargetLease(target, "files", options, CLOCKS.wallMillis());
-        TargetAccess targetAccess = lease.newAccess(reporter::warn, CLOCKS.nanos());
-        // Permits are extra keys by which a copy blocks late writes of its lost connections. A load cannot use them,
-        // because it counts the target's keys and swaps databases outside of transactions.
-        targetAccess.fence().disablePermits();
-        // With --existing keep, this reports the keys that are not loaded because the target already has them.
-        KeptKeyReporter keptKeys = new KeptKeyReporter(reporter.listener());
-        TargetLoader loader =
-                new TargetLoader(targetAccess, options, CLOCKS, reporter::warn, files, loadOptions, keptKeys);
-        try (LeaseKeeper leaseKeeper = acquireLease(loader, targetAccess, lease, writesData)) {
+    private LoadResult checkAndLoad() throws InterruptedException {
+        try (LeaseKeeper leaseKeeper = acquireLease()) {
             UnfinishedLoadMarker unfinishedMarker;
             long targetKeyCount;
             try (TargetNodes primaries = targetAccess.connect()) {
                 unfinishedMarker = new UnfinishedLoadMarker(primaries, options.selection, CLOCKS, reporter::warn);
-                targetKeyCount =
-                        dryRun(loader, primaries, unfinishedMarker, targetAccess, lease, leaseKeeper, writesData);
+                targetKeyCount = dryRun(primaries, unfinishedMarker, progressSink(primaries, leaseKeeper));
             }
             if (!writesData) {
-                keptKeys.summary(false).ifPresent(reporter::warn);
+                keptKeys.summary(/* loaded= */ false).ifPresent(reporter::warn);
                 return files.toResult(0, targetKeyCount);
             }
             boolean done = false;
             try {
-                LoadResult result =
-                        loadWithRetries(loader, keptKeys, unfinishedMarker, targetAccess, lease, leaseKeeper);
+                LoadResult result = loadWithRetries(unfinishedMarker, leaseKeeper);
                 done = true;
                 return result;
             } catch (TargetFullException e) {
                 if (options.existing == Existing.KEEP) {
                     throw e;
                 }
-                removeLoaded(loader, unfinishedMarker, targetAccess);
+                removeLoaded(unfinishedMarker);
                 throw new SyncException(
                         e.getMessage()
                                 + ".\nThe keys loaded so far were deleted, so the target has none of the selected keys",
                         e);
             } finally {
                 if (targetChanged && !done) {
-                    removeTemporaryKeys(loader, unfinishedMarker, targetAccess);
+                    removeTemporaryKeys(unfinishedMarker);
                 }
             }
         } catch (RetryLaterException | OperatorNeededException | TargetRefusedException | TargetFullException e) {
             throw new SyncException(
-                    withoutFullStop(e) + ".\n" + (targetChanged ? partialAdvice(loader) : "The target is unchanged"),
-                    e);
+                    withoutFullStop(e) + ".\n" + (targetChanged ? partialAdvice() : "The target is unchanged"), e);
         } catch (InterruptedException e) {
             if (targetChanged) {
-                reporter.warn(partialAdvice(loader));
+                reporter.warn(partialAdvice());
             }
             throw e;
         }
@@ -154,9 +168,7 @@ public final class LoadRun {
      * Acquires the lease, which a server at its maxmemory refuses to store. A killed load may have filled the server with temporary
      * keys. So this removes them without the lease, and tries once more.
      */
-    private LeaseKeeper acquireLease(
-            TargetLoader loader, TargetAccess targetAccess, TargetLease lease, boolean writesData)
-            throws RetryLaterException, InterruptedException {
+    private LeaseKeeper acquireLease() throws RetryLaterException, InterruptedException {
         for (boolean mayClean = writesData; ; mayClean = false) {
             try {
                 return LeaseKeeper.start(targetAccess, lease, options);
@@ -165,19 +177,18 @@ public final class LoadRun {
                     throw e;
                 }
                 if (!mayClean) {
+                    String hint = writesData
+                            ? ""
+                            : ". If an earlier load was killed, run that command again to remove its temporary keys";
                     throw new OperatorNeededException(
-                            withoutFullStop(e) + ". Raise the target's maxmemory, or delete keys"
-                                    + (writesData
-                                            ? ""
-                                            : ". If an earlier load was killed, run that command again to remove its temporary keys"),
-                            e);
+                            withoutFullStop(e) + ". Raise the target's maxmemory, or delete keys" + hint, e);
                 }
             }
             try (TargetNodes primaries = targetAccess.connectWithoutLease()) {
                 // Delete only while no other process holds the lease. recordsConnection() leads to the owner of slot
                 // 0, which stores the lease.
                 lease.awaitNoOwner(primaries.recordsConnection());
-                loader.removeStagedKeys(primaries, bytes -> lease.awaitNoOwner(primaries.recordsConnection()));
+                loader.removeStagedKeys(primaries, _ -> lease.awaitNoOwner(primaries.recordsConnection()));
             }
         }
     }
@@ -186,9 +197,7 @@ public final class LoadRun {
      * Deletes the loaded keys after the target has run out of memory. The partial data is of no use, and would leave the target nearly
      * full.
      */
-    private static void removeLoaded(
-            TargetLoader loader, UnfinishedLoadMarker unfinishedMarker, TargetAccess targetAccess)
-            throws RetryLaterException, InterruptedException {
+    private void removeLoaded(UnfinishedLoadMarker unfinishedMarker) throws RetryLaterException, InterruptedException {
         try (TargetNodes primaries = targetAccess.connect()) {
             if (loader.hasWrittenFinalNames()) {
                 loader.removeSelected(primaries, _ -> {});
@@ -197,7 +206,7 @@ public final class LoadRun {
         }
     }
 
-    private String partialAdvice(TargetLoader loader) {
+    private String partialAdvice() {
         if (options.existing == Existing.FAIL && !loader.hasWrittenFinalNames()) {
             return "No key was loaded. Repeat the load";
         }
@@ -209,8 +218,7 @@ public final class LoadRun {
     }
 
     /** Removes the WAIT markers and temporary keys after a failed load. Only warns if that fails too. */
-    private void removeTemporaryKeys(
-            TargetLoader loader, UnfinishedLoadMarker unfinishedMarker, TargetAccess targetAccess) {
+    private void removeTemporaryKeys(UnfinishedLoadMarker unfinishedMarker) {
         try (TargetNodes primaries = targetAccess.connect()) {
             ReplicaWait.removeMarkers(primaries);
             loader.removeLeftovers(primaries, _ -> {});
@@ -233,90 +241,80 @@ public final class LoadRun {
      *
      * @return the number of keys in the target, without the lease and the unfinished marker
      */
-    private long dryRun(
-            TargetLoader loader,
-            TargetNodes primaries,
-            UnfinishedLoadMarker unfinishedMarker,
-            TargetAccess targetAccess,
-            TargetLease lease,
-            LeaseKeeper leaseKeeper,
-            boolean writesData)
+    private long dryRun(TargetNodes primaries, UnfinishedLoadMarker unfinishedMarker, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
         // Throws if the target's registry of copies lists one that conflicts with this load.
         lease.registry().register(primaries.recordsConnection());
         if (options.existing == Existing.FAIL) {
-            new ExistingKeys(primaries, targetAccess, lease, reporter::warn).requireNone(ExistingKeys.Operation.LOAD);
+            existingKeys(primaries).requireNone(ExistingKeys.Operation.LOAD);
         }
         if (options.existing == Existing.KEEP) {
             // KEEP would preserve the partial data of an earlier unfinished load, so this throws or warns if there was
             // one.
             unfinishedMarker.checkForKeep();
         }
-        reporter.beginPhase(LoadListener.Phase.CHECK, loader.files().totalBytes());
+        reporter.beginPhase(LoadListener.Phase.CHECK, files.totalBytes());
         // A load with --existing keep sets no marker.
         boolean mayHaveLeftovers = options.existing == Existing.KEEP
                 || (unfinishedMarker.existedAtStart() && options.existing != Existing.WIPE);
         if (mayHaveLeftovers && writesData) {
             // They would count against the free memory.
-            loader.removeLeftovers(primaries, progressSink(primaries, leaseKeeper));
-            loader.removeStagedKeys(primaries, progressSink(primaries, leaseKeeper));
+            loader.removeLeftovers(primaries, progress);
+            loader.removeStagedKeys(primaries, progress);
         } else if (mayHaveLeftovers) {
-            loader.warnOfLeftovers(primaries, progressSink(primaries, leaseKeeper));
+            loader.warnOfLeftovers(primaries, progress);
         }
         byte[] reserve = new byte[RESERVE_BYTES];
         try {
-            if (!loader.check(primaries, progressSink(primaries, leaseKeeper)).isCertainToFit()) {
+            if (!loader.check(primaries, progress).isCertainToFit()) {
                 reporter.listener().memoryUnknown();
             }
         } finally {
             Reference.reachabilityFence(reserve);
         }
         if (options.existing == Existing.WIPE) {
-            new ExistingKeys(primaries, targetAccess, lease, reporter::warn).warnOfWipe();
+            existingKeys(primaries).warnOfWipe();
         } else if (options.existing == Existing.REPLACE && !writesData) {
-            new ExistingKeys(primaries, targetAccess, lease, reporter::warn).warnOfReplace();
+            existingKeys(primaries).warnOfReplace();
         }
         return primaries.keyCount() - MetadataKeys.LEASE_KEY_COUNT - (unfinishedMarker.existedAtStart() ? 1 : 0);
     }
 
-    private LoadResult loadWithRetries(
-            TargetLoader loader,
-            KeptKeyReporter keptKeys,
-            UnfinishedLoadMarker unfinishedMarker,
-            TargetAccess targetAccess,
-            TargetLease lease,
-            LeaseKeeper leaseKeeper)
+    private ExistingKeys existingKeys(TargetNodes primaries) {
+        return new ExistingKeys(primaries, targetAccess, lease, reporter::warn);
+    }
+
+    private LoadResult loadWithRetries(UnfinishedLoadMarker unfinishedMarker, LeaseKeeper leaseKeeper)
             throws RetryLaterException, InterruptedException {
         for (int attempt = 1; ; attempt++) {
-            try (TargetNodes primaries = attempt == 1 ? connect(targetAccess) : connectWhenSlotsStable(targetAccess)) {
-                reporter.beginPhase(LoadListener.Phase.LOAD, loader.files().totalBytes());
+            try (TargetNodes primaries = attempt == 1 ? connect() : connectWhenSlotsStable()) {
+                ProgressSink progress = progressSink(primaries, leaseKeeper);
+                reporter.beginPhase(LoadListener.Phase.LOAD, files.totalBytes());
                 targetChanged = true;
                 new TargetStore(primaries).deleteCopyRecords(); // a stopped copy must not resume on other data
                 if (options.existing == Existing.WIPE) {
-                    new ExistingKeys(primaries, targetAccess, lease, reporter::warn).wipe();
+                    existingKeys(primaries).wipe();
                 } else if (options.existing == Existing.REPLACE
                         || (options.existing == Existing.FAIL && loader.hasWrittenFinalNames())) {
-                    loader.removeSelected(primaries, progressSink(primaries, leaseKeeper));
+                    loader.removeSelected(primaries, progress);
                 }
                 if (options.existing != Existing.KEEP) {
                     unfinishedMarker.set(primaries);
                 }
                 if (attempt > 1 || options.existing != Existing.KEEP) {
-                    loader.removeLeftovers(primaries, progressSink(primaries, leaseKeeper));
+                    loader.removeLeftovers(primaries, progress);
                 }
                 ConcurrentWrites concurrentWrites = new ConcurrentWrites();
                 long expired = loader.load(
-                        primaries,
-                        options.existing == Existing.KEEP ? keptKeys : concurrentWrites,
-                        progressSink(primaries, leaseKeeper));
+                        primaries, options.existing == Existing.KEEP ? keptKeys : concurrentWrites, progress);
                 awaitReplicas(primaries);
                 leaseKeeper.throwIfFailed();
                 if (options.existing != Existing.KEEP) {
                     unfinishedMarker.clear(primaries);
                 }
                 concurrentWrites.requireNone();
-                keptKeys.summary(true).ifPresent(reporter::warn);
-                return loader.files().toResult(expired, releaseAndCountKeys(primaries, leaseKeeper));
+                keptKeys.summary(/* loaded= */ true).ifPresent(reporter::warn);
+                return files.toResult(expired, releaseAndCountKeys(primaries, leaseKeeper));
             } catch (RetryLaterException e) {
                 if (e.code() == ErrorCode.OOM) {
                     throw new OperatorNeededException(withoutFullStop(e) + ". Raise the target's maxmemory", e);
@@ -330,11 +328,11 @@ public final class LoadRun {
     }
 
     /** Connects, retrying until the timeout so as to outlast a failover. */
-    private static TargetNodes connect(TargetAccess targetAccess) throws RetryLaterException, InterruptedException {
+    private TargetNodes connect() throws RetryLaterException, InterruptedException {
         long startNanos = CLOCKS.nowNanos();
         while (true) {
             try {
-                return connectWritable(targetAccess, /* requireStableSlots= */ false);
+                return connectWritable(/* requireStableSlots= */ false);
             } catch (RetryLaterException e) {
                 if (CLOCKS.nowNanos() - startNanos > targetAccess.timeout().toNanos()) {
                     throw e;
@@ -345,15 +343,13 @@ public final class LoadRun {
     }
 
     /** Also waits for the end of a resharding. That takes several polls, since slots look stable briefly after each migration. */
-    private TargetNodes connectWhenSlotsStable(TargetAccess targetAccess)
-            throws RetryLaterException, InterruptedException {
+    private TargetNodes connectWhenSlotsStable() throws RetryLaterException, InterruptedException {
         long startNanos = CLOCKS.nowNanos();
-        for (int stablePolls = 0;
-                stablePolls < REQUIRED_STABLE_POLLS
-                        && targetAccess.capabilities().sharded();
-                Thread.sleep(POLL_MILLIS)) {
+        int stablePolls = 0;
+        while (stablePolls < REQUIRED_STABLE_POLLS
+                && targetAccess.capabilities().sharded()) {
             try {
-                connectWritable(targetAccess, /* requireStableSlots= */ true).close();
+                connectWritable(/* requireStableSlots= */ true).close();
                 stablePolls++;
             } catch (RetryLaterException e) {
                 if (!e.areSlotsMoving()) {
@@ -366,8 +362,9 @@ public final class LoadRun {
                 reporter.warn("The target cluster is migrating slots. Waiting up to " + RESHARDING_TIMEOUT.toMinutes()
                         + " minutes for the migration to finish");
             }
+            Thread.sleep(POLL_MILLIS);
         }
-        return connect(targetAccess);
+        return connect();
     }
 
     /**
@@ -375,8 +372,7 @@ public final class LoadRun {
      *
      * @param requireStableSlots whether to fail while a slot is migrating or importing
      */
-    private static TargetNodes connectWritable(TargetAccess targetAccess, boolean requireStableSlots)
-            throws RetryLaterException, InterruptedException {
+    private TargetNodes connectWritable(boolean requireStableSlots) throws RetryLaterException, InterruptedException {
         TargetNodes primaries = targetAccess.connect();
         try {
             if (requireStableSlots) {
@@ -415,12 +411,8 @@ public final class LoadRun {
             throws RetryLaterException, InterruptedException {
         ReplicaWait.removeMarkers(primaries);
         leaseKeeper.stopRenewing();
-        primaries
-                .recordsConnection()
-                .call(
-                        "DEL",
-                        primaries.metadataKeys().leaseOwnerKey(),
-                        primaries.metadataKeys().leaseEpochKey());
+        MetadataKeys keys = primaries.metadataKeys();
+        primaries.recordsConnection().call("DEL", keys.leaseOwnerKey(), keys.leaseEpochKey());
         return primaries.keyCount();
     }
 }

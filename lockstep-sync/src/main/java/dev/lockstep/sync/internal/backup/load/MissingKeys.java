@@ -291,7 +291,7 @@ final class MissingKeys {
                     .map(name -> DatabaseKey.of(database, name))
                     .toList();
             keys.forEach(this::onWrite);
-            keys.stream().skip(1).forEach(key -> addDependency(key, keys.getFirst(), true));
+            keys.stream().skip(1).forEach(key -> addDependency(key, keys.getFirst(), /* bothWays= */ true));
         }
 
         @Override
@@ -335,7 +335,7 @@ final class MissingKeys {
             if (!output.equals(input)) {
                 dependencies.addDependency(generations.identify(output), generations.identify(input));
                 if (bothWays) {
-                    addDependency(input, output, false);
+                    addDependency(input, output, /* bothWays= */ false);
                 }
             }
         }

@@ -43,11 +43,9 @@ final class OfflineCheck {
     private final Consumer<String> warnings;
     private final Set<String> warned = new HashSet<>();
     private final Map<RdbFormat, FilePlanner> planners = new HashMap<>();
-    private final Map<String, byte[]> scriptsBySha = new HashMap<>();
+    private final ScriptCache scripts = new ScriptCache();
     private final FunctionLibraryTracker libraries = new FunctionLibraryTracker();
-    /** The mapping to the far-future expiry times that a load writes at first. The planner needs one for keys and one for hash fields. */
     private final ProvisionalTimes keyTimes = ProvisionalTimes.ofKeys();
-
     private final ProvisionalTimes fieldTimes = ProvisionalTimes.ofFields();
 
     /** @param warnings receives a message for data that only some targets support */
@@ -104,14 +102,9 @@ final class OfflineCheck {
                                     + "'. To load them, the target needs the same rename-command setting, or the"
                                     + " module that provides this command");
         } else if (command == ReplicatedCommand.SCRIPT_LOAD) {
-            OpaqueCommandForwarder.storeScript(scriptsBySha, args.bytes(2));
+            scripts.add(args.bytes(2));
         } else if (command == ReplicatedCommand.EVAL || command == ReplicatedCommand.EVALSHA) {
-            OpaqueCommandForwarder.storeScript(
-                    scriptsBySha,
-                    (command == ReplicatedCommand.EVAL
-                                    ? args
-                                    : OpaqueCommandForwarder.evalshaToEval(scriptsBySha, args))
-                            .bytes(1));
+            scripts.toEval(command, args); // throws if the script is unknown
             warn("The files contain scripts, which will be run again on the target when the files are loaded");
         } else if (!libraries.tryApply(args) && !FilePlanner.readsCopyTempKey(args)) {
             boolean hasPayload = command == ReplicatedCommand.RESTORE || command == ReplicatedCommand.RESTORE_ASKING;

@@ -1,7 +1,5 @@
 package dev.lockstep.sync.internal.backup.load;
 
-import static dev.lockstep.format.internal.command.Resp.ascii;
-
 import dev.lockstep.format.internal.command.KeySelection;
 import dev.lockstep.format.internal.command.ReplicatedCommand;
 import dev.lockstep.format.internal.command.ReplicationUnit;
@@ -16,13 +14,8 @@ import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import dev.lockstep.topology.internal.KeySlot;
 import dev.lockstep.topology.internal.Plural;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
-import java.util.HexFormat;
 import java.util.List;
-import java.util.Locale;
-import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -36,27 +29,26 @@ final class OpaqueCommandForwarder {
     /* A module command's keys are obtained from the target with COMMAND GETKEYS. An unknown command without keys is never sent, so a file
      * cannot reconfigure or stop a server. */
 
+    private static final int NOT_SELECTED = -1;
+
     private final TargetNodes primaries;
     private final TargetAccess targetAccess;
     private final Consumer<String> warnings;
     private final KeySelection selection;
     private final AofCommandApplier applier;
-    private final Map<String, byte[]> scriptsBySha;
+    private final ScriptCache scripts;
     private final CommandResolver resolver;
 
-    /** @param scriptsBySha shared by all files of one server */
+    /** @param scripts shared by all files of one server */
     OpaqueCommandForwarder(
-            FilePass.Target target,
-            AofCommandApplier applier,
-            CommandResolver resolver,
-            Map<String, byte[]> scriptsBySha) {
+            FilePass.Target target, AofCommandApplier applier, CommandResolver resolver, ScriptCache scripts) {
         this.resolver = resolver;
         this.primaries = target.primaries();
         this.targetAccess = target.targetAccess();
         this.warnings = target.warnings();
         this.selection = target.selection();
         this.applier = applier;
-        this.scriptsBySha = scriptsBySha;
+        this.scripts = scripts;
     }
 
     /** The keys that a script declares. */
@@ -72,12 +64,9 @@ final class OpaqueCommandForwarder {
         // Null for a command that Lockstep does not know, which is treated as a module command.
         ReplicatedCommand command = ReplicatedCommand.of(args);
         if (command == ReplicatedCommand.SCRIPT_LOAD) {
-            storeScript(scriptsBySha, args.bytes(2));
+            scripts.add(args.bytes(2));
         } else if (command == ReplicatedCommand.EVAL || command == ReplicatedCommand.EVALSHA) {
-            forwardScript(
-                    unit,
-                    unit.database(index),
-                    command == ReplicatedCommand.EVAL ? args : evalshaToEval(scriptsBySha, args));
+            forwardScript(unit, unit.database(index), scripts.toEval(command, args));
         } else if (command != null) {
             return false;
         } else if (selection.hasSourceDatabase(unit.database(index))) {
@@ -96,23 +85,20 @@ final class OpaqueCommandForwarder {
         }
         List<byte[]> keys = requireKeys(args);
         int slot = targetSlot(database, args, keys);
-        if (slot >= 0) {
+        if (slot != NOT_SELECTED) {
             applier.forward(unit, slot, selection.databaseAtTarget(database), withStagedNames(args, keys));
         }
     }
 
-    /**
-     * Returns the command with its keys replaced by their staged names: the temporary names under which a load may build keys before it
-     * renames them.
-     */
+    /** Returns the command with its keys replaced by their staged (temporary) names. */
     private RespCommand withStagedNames(RespCommand args, List<byte[]> keys) {
         if (areNamesUnchanged(keys)) {
             return args;
         }
         // Find the key arguments by value. If the only key is the first argument, the others are not searched. More
         // matches than keys are ambiguous.
-        int[] keyIndexes = IntStream.range(
-                        1, keys.size() == 1 && Arrays.equals(keys.getFirst(), args.bytes(1)) ? 2 : args.argCount())
+        boolean isFirstArgument = keys.size() == 1 && Arrays.equals(keys.getFirst(), args.bytes(1));
+        int[] keyIndexes = IntStream.range(1, isFirstArgument ? 2 : args.argCount())
                 .filter(index -> keys.stream().anyMatch(key -> Arrays.equals(key, args.bytes(index))))
                 .toArray();
         if (keyIndexes.length != keys.size()) {
@@ -140,26 +126,23 @@ final class OpaqueCommandForwarder {
     private List<byte[]> requireKeys(RespCommand args) throws RetryLaterException, InterruptedException {
         List<byte[]> keys = resolver.keysOf(args);
         if (keys.isEmpty()) {
-            byte[] name = args.bytes(0);
-            throw new OperatorNeededException("the target does not recognize '" + KeyText.excerpt(name)
+            throw new OperatorNeededException("the target does not recognize '" + KeyText.excerpt(args.bytes(0))
                     + "' as a command that operates on keys. If it is a renamed command, configure the same"
                     + " rename-command on the target. If it is a module command, load that module on the target");
         }
-
         return keys;
     }
 
     /**
-     * Returns the target slot for a command with these keys, or -1 to skip the command because the user has selected none of them. Throws
-     * if the command would have to be split or rewritten, which is impossible without knowing its effect.
+     * Returns the target slot for a command with these keys, or {@link #NOT_SELECTED} if the user has selected none of them. Throws if the
+     * command would have to be split or rewritten, which is impossible without knowing its effect.
      */
     private int targetSlot(int database, RespCommand args, List<byte[]> keys) {
-        List<DatabaseKey> databaseKeys =
-                keys.stream().map(key -> DatabaseKey.of(database, key)).toList();
-        long selectedCount =
-                databaseKeys.stream().filter(selection::selectsSourceKey).count();
+        long selectedCount = keys.stream()
+                .filter(key -> selection.selectsSourceKey(DatabaseKey.of(database, key)))
+                .count();
         if (!selection.hasSourceDatabase(database) || (selectedCount == 0 && !keys.isEmpty())) {
-            return -1;
+            return NOT_SELECTED;
         }
         if (selectedCount < keys.size()
                 || targetAccess.selection().mapping().renamesKeys()
@@ -184,37 +167,17 @@ final class OpaqueCommandForwarder {
 
     private void forwardScript(ReplicationUnit unit, int database, RespCommand args)
             throws RetryLaterException, InterruptedException {
-        storeScript(scriptsBySha, args.bytes(1));
-        int slot = targetSlot(database, args, keysOfScript(args));
-        if (slot < 0) {
+        List<byte[]> keys = keysOfScript(args);
+        int slot = targetSlot(database, args, keys);
+        if (slot == NOT_SELECTED) {
             return;
         }
         // A script may also write keys that it does not declare.
-        if (!areNamesUnchanged(keysOfScript(args)) || (keysOfScript(args).isEmpty() && !selection.isAll())) {
+        if (!areNamesUnchanged(keys) || (keys.isEmpty() && !selection.isAll())) {
             throw stagingUnsupported(args);
         }
         warnings.accept("The files contain scripts, which are run again on the target. TTLs set by these"
                 + " scripts count from the time of the load, so keys may expire late");
         applier.forwardScript(unit, slot, selection.databaseAtTarget(database), args);
-    }
-
-    /** Turns EVALSHA into EVAL, since the script's body may have gone to another node of the target. */
-    static RespCommand evalshaToEval(Map<String, byte[]> scriptsBySha, RespCommand evalsha) {
-        byte[] body = scriptsBySha.get(evalsha.text(1).toLowerCase(Locale.ROOT));
-        if (body == null) {
-            throw new OperatorNeededException(
-                    "EVALSHA calls a script that no earlier command defines. Start a Redis server from this AOF,"
-                            + " and load that server's RDB snapshot instead");
-        }
-        return evalsha.withArg(0, ascii("EVAL")).withArg(1, body);
-    }
-
-    static void storeScript(Map<String, byte[]> scriptsBySha, byte[] script) {
-        try {
-            scriptsBySha.put(
-                    HexFormat.of().formatHex(MessageDigest.getInstance("SHA-1").digest(script)), script);
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("SHA-1 is not available in this JVM", e);
-        }
     }
 }

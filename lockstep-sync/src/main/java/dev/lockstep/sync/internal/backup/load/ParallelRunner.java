@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.backup.load;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -16,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Processes a list of items on as many threads as the cores and the heap allow. Used to load several servers' files in parallel. Immutable.
  */
-final class ParallelRunner {
+record ParallelRunner(int maxThreads) {
     /* The calling thread only passes on the progress, so listeners stay on it. After a failure the other threads stop at their next
      * report of progress. They are not interrupted then, since that would close the files, which the next attempt needs. */
 
@@ -28,7 +29,7 @@ final class ParallelRunner {
     /** A command needs up to five times its size in heap, and commands may use only half of the heap. */
     private static final int HEAP_PER_COMMAND_BYTE = 10;
 
-    private static final long POLL_MILLIS = 20;
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
 
     /** The work of one thread. */
     interface Job<T> {
@@ -40,12 +41,6 @@ final class ParallelRunner {
     interface TargetJob<T> {
         void run(Iterable<T> items, TargetNodes primaries, ProgressSink progress)
                 throws RetryLaterException, InterruptedException;
-    }
-
-    private final int maxThreads;
-
-    private ParallelRunner(int maxThreads) {
-        this.maxThreads = maxThreads;
     }
 
     /** @param maxCommandBytes the bytes of the largest command or transaction that a thread may have to hold */
@@ -92,7 +87,7 @@ final class ParallelRunner {
         Workers<T> workers = new Workers<>(items);
         boolean done = false;
         try {
-            for (int number = 1; number <= Math.min(maxThreads, items.size()); number++) {
+            for (int number = 1; number <= threadsFor(items.size()); number++) {
                 workers.start("lockstep-load-" + number, job);
             }
             workers.await(progress);
@@ -142,9 +137,8 @@ final class ParallelRunner {
 
         void await(ProgressSink progress) throws RetryLaterException, InterruptedException {
             for (Thread thread : threads) {
-                for (boolean alive = true; alive; ) {
-                    thread.join(POLL_MILLIS);
-                    alive = thread.isAlive();
+                for (boolean hasEnded = false; !hasEnded; ) {
+                    hasEnded = thread.join(POLL_INTERVAL);
                     throwIfFailed();
                     long newBytes = bytes.sum() - reportedBytes;
                     reportedBytes += newBytes;

@@ -37,7 +37,7 @@ public record RestoreSource(BackupFolder backup, RestorePoint point) implements 
                         String.join(".\n", files.damageMessages()) + ".\n" + damageAdvice(files.damagedFiles()));
             }
             List<String> names =
-                    point.shards().stream().map(shard -> shard.name()).toList();
+                    point.shards().stream().map(RestorePoint.Shard::name).toList();
             reporter.beginPhase(LoadListener.Phase.LOAD, files.totalBytes());
             AofFolderWriter.write(
                     names,

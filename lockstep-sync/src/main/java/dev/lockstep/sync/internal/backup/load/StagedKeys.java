@@ -8,6 +8,7 @@ import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.format.internal.key.SlotSets;
 import dev.lockstep.format.internal.key.Staging;
+import dev.lockstep.format.internal.key.Staging.Kind;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.target.Databases;
 import dev.lockstep.sync.internal.transfer.target.TargetKeyScan;
@@ -15,6 +16,7 @@ import dev.lockstep.sync.internal.transfer.target.TargetNode;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Predicate;
 
 /**
@@ -46,7 +48,7 @@ final class StagedKeys {
 
     boolean anyExist() throws RetryLaterException, InterruptedException {
         boolean[] found = {false};
-        forEachStagedKey(Databases.ALL, kind -> true, (database, stagedName, finalName) -> {
+        forEachStagedKey(Databases.ALL, Set.of(Kind.values()), (_, _, _) -> {
             found[0] = true;
             return List.of();
         });
@@ -58,7 +60,7 @@ final class StagedKeys {
      */
     long removeAll() throws RetryLaterException, InterruptedException {
         long[] removed = {0};
-        forEachStagedKey(Databases.ALL, kind -> true, (database, stagedName, finalName) -> {
+        forEachStagedKey(Databases.ALL, Set.of(Kind.values()), (_, stagedName, _) -> {
             removed[0]++;
             return List.of(unlink(stagedName));
         });
@@ -72,19 +74,13 @@ final class StagedKeys {
      * @param otherShardWins tests a final name: whether another shard's version of the key takes precedence
      */
     void finishShard(Predicate<byte[]> otherShardWins) throws RetryLaterException, InterruptedException {
-        forEachStagedKey(
-                Databases.ALL,
-                kind -> kind == Staging.Kind.SHARED || kind == Staging.Kind.PART,
-                (database, stagedName, finalName) -> {
-                    if (Staging.kindOf(stagedName) == Staging.Kind.PART || Staging.kindOf(finalName) != null) {
-                        return List.of(unlink(stagedName));
-                    }
-                    byte[] next =
-                            staging.stagesAllKeys() ? staging.stagedName(Staging.Kind.MISSING, finalName) : finalName;
-                    return otherShardWins.test(finalName)
-                            ? List.of(RespCommand.of(ascii("RENAMENX"), stagedName, next), unlink(stagedName))
-                            : List.of(RespCommand.of(ascii("RENAME"), stagedName, next));
-                });
+        forEachStagedKey(Databases.ALL, Set.of(Kind.SHARED, Kind.PART), (_, stagedName, finalName) -> {
+            if (Staging.kindOf(stagedName) == Kind.PART || Staging.kindOf(finalName) != null) {
+                return List.of(unlink(stagedName));
+            }
+            byte[] next = staging.stagesAllKeys() ? staging.stagedName(Kind.MISSING, finalName) : finalName;
+            return otherShardWins.test(finalName) ? renameOrDrop(stagedName, next) : List.of(rename(stagedName, next));
+        });
     }
 
     /**
@@ -98,25 +94,18 @@ final class StagedKeys {
             throws RetryLaterException, InterruptedException {
         // If the final name is itself a staged name, the key is a leftover of an earlier load into the source, and is
         // dropped.
-        forEachStagedKey(
-                Databases.ALL,
-                kind -> kind == Staging.Kind.MISSING,
-                (database, stagedName, finalName) ->
-                        Staging.kindOf(finalName) == null && wasMissing.test(DatabaseKey.of(database, finalName))
-                                ? List.of(RespCommand.of(ascii("RENAMENX"), stagedName, finalName), unlink(stagedName))
-                                : List.of(unlink(stagedName)),
-                kept);
+        KeyAction publishing = (database, stagedName, finalName) ->
+                Staging.kindOf(finalName) == null && wasMissing.test(DatabaseKey.of(database, finalName))
+                        ? renameOrDrop(stagedName, finalName)
+                        : List.of(unlink(stagedName));
+        forEachStagedKey(Databases.ALL, Set.of(Kind.MISSING), publishing, kept);
     }
 
     /** Gives each MISSING key its final name, in place of any key that a client has created meanwhile. */
     void publishOverwriting() throws RetryLaterException, InterruptedException {
-        forEachStagedKey(
-                Databases.ALL,
-                kind -> kind == Staging.Kind.MISSING,
-                (database, stagedName, finalName) -> List.of(
-                        Staging.kindOf(finalName) == null
-                                ? RespCommand.of(ascii("RENAME"), stagedName, finalName)
-                                : unlink(stagedName)));
+        KeyAction publishing = (_, stagedName, finalName) ->
+                List.of(Staging.kindOf(finalName) == null ? rename(stagedName, finalName) : unlink(stagedName));
+        forEachStagedKey(Databases.ALL, Set.of(Kind.MISSING), publishing);
     }
 
     /**
@@ -124,20 +113,25 @@ final class StagedKeys {
      * second's.
      */
     void swapDatabases(int first, int second) throws RetryLaterException, InterruptedException {
+        forEachStagedKey(new Databases.Only(first), Set.of(Kind.MISSING), (_, stagedName, finalName) -> {
+            byte[] swapName = staging.stagedName(Kind.SWAPPED, finalName);
+            return List.of(rename(stagedName, swapName), move(swapName, second));
+        });
+        Databases inSecond = new Databases.Only(second);
+        forEachStagedKey(inSecond, Set.of(Kind.MISSING), (_, stagedName, _) -> List.of(move(stagedName, first)));
         forEachStagedKey(
-                new Databases.Only(first), kind -> kind == Staging.Kind.MISSING, (database, stagedName, finalName) -> {
-                    byte[] swapName = staging.stagedName(Staging.Kind.SWAPPED, finalName);
-                    return List.of(RespCommand.of(ascii("RENAME"), stagedName, swapName), move(swapName, second));
-                });
-        forEachStagedKey(
-                new Databases.Only(second),
-                kind -> kind == Staging.Kind.MISSING,
-                (database, stagedName, finalName) -> List.of(move(stagedName, first)));
-        forEachStagedKey(
-                new Databases.Only(second),
-                kind -> kind == Staging.Kind.SWAPPED,
-                (database, stagedName, finalName) -> List.of(RespCommand.of(
-                        ascii("RENAME"), stagedName, staging.stagedName(Staging.Kind.MISSING, finalName))));
+                inSecond,
+                Set.of(Kind.SWAPPED),
+                (_, stagedName, finalName) -> List.of(rename(stagedName, staging.stagedName(Kind.MISSING, finalName))));
+    }
+
+    private static RespCommand rename(byte[] stagedName, byte[] newName) {
+        return RespCommand.of(ascii("RENAME"), stagedName, newName);
+    }
+
+    /** Deletes the staged key if the new name is occupied. */
+    private static List<RespCommand> renameOrDrop(byte[] stagedName, byte[] newName) {
+        return List.of(RespCommand.of(ascii("RENAMENX"), stagedName, newName), unlink(stagedName));
     }
 
     private static RespCommand move(byte[] stagedName, int database) {
@@ -148,16 +142,14 @@ final class StagedKeys {
         return RespCommand.of(ascii("UNLINK"), stagedName);
     }
 
-    private void forEachStagedKey(Databases databases, Predicate<Staging.Kind> kinds, KeyAction action)
+    private void forEachStagedKey(Databases databases, Set<Kind> kinds, KeyAction action)
             throws RetryLaterException, InterruptedException {
-        forEachStagedKey(databases, kinds, action, (primary, database, keys) -> {});
+        forEachStagedKey(databases, kinds, action, (_, _, _) -> {});
     }
 
-    /**
-     * @param occupied receives the names for which RENAMENX found an existing key
-     */
+    /** @param occupied receives the names for which RENAMENX found an existing key */
     private void forEachStagedKey(
-            Databases databases, Predicate<Staging.Kind> kinds, KeyAction action, TargetKeyScan.PageHandler occupied)
+            Databases databases, Set<Kind> kinds, KeyAction action, TargetKeyScan.PageHandler occupied)
             throws RetryLaterException, InterruptedException {
         TargetKeyScan scan = new TargetKeyScan(
                 primaries,
@@ -168,8 +160,8 @@ final class StagedKeys {
                 (primary, database, keys) -> {
                     List<RespCommand> commands = new ArrayList<>();
                     for (byte[] stagedName : keys) {
-                        Staging.Kind kind = Staging.kindOf(stagedName);
-                        if (kind != null && kinds.test(kind)) {
+                        Kind kind = Staging.kindOf(stagedName);
+                        if (kind != null && kinds.contains(kind)) {
                             commands.addAll(action.commandsFor(database, stagedName, Staging.finalNameOf(stagedName)));
                         }
                     }

@@ -42,11 +42,7 @@ final class TargetCheck implements DryRunSink {
     private final TargetNodes primaries;
     private final TargetAccess targetAccess;
     private final CopyOptions options;
-
-    /**
-     * Collects the required commands, and tests in batches that the target permits them, without running them. {@code verifyPending} tests
-     * the last batch.
-     */
+    /** Tests the required commands in batches, without running them. {@code verifyPending} tests the last batch. */
     private final LoadPermissions permissions;
 
     private final TargetSizeLimits sizeLimits;
@@ -70,7 +66,6 @@ final class TargetCheck implements DryRunSink {
         this.primaries = primaries;
         this.targetAccess = targetAccess;
         this.options = options;
-
         this.permissions = new LoadPermissions(primaries, targetAccess, warnings);
         this.sizeLimits = new TargetSizeLimits(warnings);
         this.memory = memory;
@@ -86,10 +81,12 @@ final class TargetCheck implements DryRunSink {
         memory.addValue(slot, database, name, value, expireAtMillis, needsPieces);
     }
 
-    /**
-     * Checks the permissions, argument sizes and expiry time of a command that the load would send. The other callbacks reuse this method
-     * for AOF commands, with a {@code payloadBytes} of 0.
-     */
+    private void checkCommand(int slot, int database, RespCommand args)
+            throws RetryLaterException, InterruptedException {
+        onSnapshotCommand(slot, database, args, /* payloadBytes= */ 0);
+    }
+
+    /** Checks the permissions, argument sizes and expiry time of a command that the load would send. */
     @Override
     public void onSnapshotCommand(int slot, int database, RespCommand args, long payloadBytes)
             throws RetryLaterException, InterruptedException {
@@ -131,7 +128,7 @@ final class TargetCheck implements DryRunSink {
     @Override
     public void onAofCommand(int slot, int database, RespCommand args)
             throws RetryLaterException, InterruptedException {
-        onSnapshotCommand(slot, database, args, 0);
+        checkCommand(slot, database, args);
         sizeLimits.checkResultingString(primaries.nodeOf(slot), database, args);
         memory.addCommand(slot, database, resolver.resolve(args));
         if (args.argEquals(0, "SWAPDB")) {
@@ -154,15 +151,15 @@ final class TargetCheck implements DryRunSink {
             requireScanAndUnlink();
         } else if (effect instanceof CommandEffect.Transfer transfer) {
             if (transfer.element() == null) {
-                onSnapshotCommand(transfer.fromSlot(), 0, transfer.peekCommand(), 0);
+                checkCommand(transfer.fromSlot(), 0, transfer.peekCommand());
             }
-            onSnapshotCommand(transfer.toSlot(), 0, transfer.addCommand(new byte[0]), 0);
-            onSnapshotCommand(transfer.fromSlot(), 0, transfer.removeCommand(), 0);
+            checkCommand(transfer.toSlot(), 0, transfer.addCommand(new byte[0]));
+            checkCommand(transfer.fromSlot(), 0, transfer.removeCommand());
         } else {
             permissions.require("DUMP", probeKey);
             permissions.require("RESTORE", probeKey, "0", "");
             if (effect instanceof CommandEffect.Computation computation) {
-                onSnapshotCommand(computation.slot(), 0, keyed.args(), 0);
+                checkCommand(computation.slot(), 0, keyed.args());
             } else {
                 requireExpiryReads();
             }
@@ -249,8 +246,7 @@ final class TargetCheck implements DryRunSink {
                 requireScanAndUnlink();
             }
         }
-        // Provisional expiry times are placeholders far in the future, which a final scan replaces with the real
-        // times.
+        // A final scan replaces the provisional expiry times with the real ones.
         if (expiries.areProvisional()) {
             scansTarget = true;
             requireKeyCommands("PTTL");

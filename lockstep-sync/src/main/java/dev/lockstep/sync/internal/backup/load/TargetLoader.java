@@ -4,6 +4,7 @@ import dev.lockstep.format.internal.command.KeySelection;
 import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.file.VerifiedServerData;
+import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.format.internal.key.SlotSets;
 import dev.lockstep.format.internal.key.Staging;
 import dev.lockstep.sync.Existing;
@@ -36,6 +37,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -74,9 +76,7 @@ final class TargetLoader {
     private final Lock tempKeyLock = new ReentrantLock();
 
     private final ParallelRunner runner;
-    /** Reports the keys that are not loaded because the target already has them. */
     private final KeptKeyReporter keptKeys;
-    /** Detects that another client has flushed the target during the load. */
     private final FlushDetector flushDetector;
 
     private boolean serversMayWriteSameKey;
@@ -119,10 +119,6 @@ final class TargetLoader {
         this.runner = files.newRunner(Runtime.getRuntime().maxMemory());
     }
 
-    LoadFiles files() {
-        return files;
-    }
-
     boolean hasWrittenFinalNames() {
         return hasWrittenFinalNames;
     }
@@ -136,7 +132,8 @@ final class TargetLoader {
         BitSet sharedSlots = assignSelections(primaries, progress);
         boolean keepsExistingKeys = options.existing == Existing.KEEP;
         boolean hidesHistory = hasCommands && !loadOptions.replaysInPlace();
-        staging = new Staging(primaries.isSharded(), keepsExistingKeys || hidesHistory, sharedSlots, false);
+        boolean stagesAllKeys = keepsExistingKeys || hidesHistory;
+        staging = new Staging(primaries.isSharded(), stagesAllKeys, sharedSlots, /* includesTempKeys= */ false);
         if (keepsExistingKeys) {
             missingKeys = findMissing(primaries, progress);
         }
@@ -146,7 +143,7 @@ final class TargetLoader {
             // The files' server was the target of a sync, and their commands read its temporary keys, which a load
             // normally skips. Repeat the dry run with those keys included.
             staging = staging.withTempKeys();
-            dryRun(primaries, bytes -> progress.advance(0));
+            dryRun(primaries, _ -> progress.advance(0));
         }
         expiries.seal();
         return memoryPlan;
@@ -159,9 +156,9 @@ final class TargetLoader {
                 .mapToLong(server -> server.number("server_time_usec") / 1000)
                 .min()
                 .orElse(0);
-        // With an "as of" time, keys get back the TTL that they had then, so none is skipped as expired (0).
-        MissingKeys result = new MissingKeys(
-                targetAccess, staging.sharedSlots(), loadOptions.asOfMillis().isPresent() ? 0 : targetNowMillis);
+        // With an "as of" time, keys get back the TTL that they had then, so none is skipped as expired.
+        long expiredBeforeMillis = loadOptions.asOfMillis().isPresent() ? 0 : targetNowMillis;
+        MissingKeys result = new MissingKeys(targetAccess, staging.sharedSlots(), expiredBeforeMillis);
         CommandResolver resolver = new CommandResolver(primaries.recordsConnection());
         for (VerifiedServerData server : servers) {
             BitSet slots = serversMayWriteSameKey ? null : server.server().slots();
@@ -288,18 +285,10 @@ final class TargetLoader {
     private TargetCheck newCheck(TargetNodes primaries, TargetMemory memory)
             throws RetryLaterException, InterruptedException {
         long heapBytes = Runtime.getRuntime().maxMemory() / 8 / runner.threadsFor(groups().size());
-        return new TargetCheck(
-                primaries,
-                targetAccess,
-                options,
-                warnings,
-                new MemoryEstimator(
-                        memory,
-                        primaries,
-                        clocks,
-                        heapBytes,
-                        hasCommands,
-                        missingKeys == null ? key -> true : missingKeys::isMissing));
+        Predicate<DatabaseKey> survivesLoad = missingKeys == null ? _ -> true : missingKeys::isMissing;
+        MemoryEstimator estimator =
+                new MemoryEstimator(memory, primaries, clocks, heapBytes, hasCommands, survivesLoad);
+        return new TargetCheck(primaries, targetAccess, options, warnings, estimator);
     }
 
     /** Replays one server's files, as a dry run unless {@code check} is null. Returns the files' function libraries by name. */
@@ -311,24 +300,19 @@ final class TargetLoader {
             ProgressSink progress)
             throws RetryLaterException, InterruptedException {
         KeySelection selection = Objects.requireNonNull(selections.get(server)).withStaging(staging);
-        return new FilePass(
-                        new FilePass.Target(
-                                primaries,
-                                targetAccess,
-                                options.allowedLosses,
-                                clocks,
-                                warnings,
-                                selection,
-                                check,
-                                missingKeys == null
-                                        ? null
-                                        : missingKeys.filterForRound(server, round, memoryPlan.rounds()),
-                                new MemoryGuard(memoryPlan, primaries, targetAccess, clocks),
-                                loadOptions.allowsEviction(),
-                                tempKeyLock),
-                        expiries,
-                        progress)
-                .run(server);
+        FilePass.Target target = new FilePass.Target(
+                primaries,
+                targetAccess,
+                options.allowedLosses,
+                clocks,
+                warnings,
+                selection,
+                check,
+                missingKeys == null ? null : missingKeys.filterForRound(server, round, memoryPlan.rounds()),
+                new MemoryGuard(memoryPlan, primaries, targetAccess, clocks),
+                loadOptions.allowsEviction(),
+                tempKeyLock);
+        return new FilePass(target, expiries, progress).run(server);
     }
 
     /**
@@ -359,7 +343,7 @@ final class TargetLoader {
         // The guard stops the load before a primary reaches its maxmemory.
         MemoryGuard guard = new MemoryGuard(memoryPlan, primaries, targetAccess, clocks);
         ProgressSink roundProgress = progress.dividedBy(memoryPlan.rounds()).polling(guard);
-        for (int round = finishedRounds; round < memoryPlan.rounds(); round = ++finishedRounds) {
+        for (int round = finishedRounds; round < memoryPlan.rounds(); round++) {
             expiries.resetExpiredCount();
             try {
                 loadRound(round, primaries, roundProgress);
@@ -375,6 +359,7 @@ final class TargetLoader {
                 flushDetector.requireNoFlush(primaries); // after a flush, a staged key may lack its earlier writes
                 publish(round, primaries, occupied, progress);
             }
+            finishedRounds++;
             expiredInFinishedRounds += expiries.expiredCount();
         }
         flushDetector.requireNoFlush(primaries);
@@ -388,12 +373,12 @@ final class TargetLoader {
         if (overwritesKeys()) {
             staged.publishOverwriting();
         } else if (missingKeys == null) {
-            staged.publish(key -> true, occupied);
+            staged.publish(_ -> true, occupied);
         } else {
             // A repeated round finds the keys that it published before, which are not the target's own.
             boolean isRepeated = round <= lastPublishedRound;
             lastPublishedRound = Math.max(lastPublishedRound, round);
-            staged.publish(missingKeys::mayBeMissing, isRepeated ? (primary, database, keys) -> {} : occupied);
+            staged.publish(missingKeys::mayBeMissing, isRepeated ? (_, _, _) -> {} : occupied);
         }
     }
 
@@ -414,7 +399,7 @@ final class TargetLoader {
     private void loadGroup(List<VerifiedServerData> group, int round, TargetNodes primaries, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
         for (VerifiedServerData server : group) {
-            runPass(primaries, server, null, round, progress);
+            runPass(primaries, server, /* check= */ null, round, progress);
             if (staging.includesTempKeys() || sharesSlots(server)) {
                 // Rename this shard's staged keys. In a slot that the shard was only importing, the owner's version of
                 // a key wins.
@@ -431,28 +416,23 @@ final class TargetLoader {
         if (expiries.areProvisional()) {
             KeySelection selection = options.selection.withStaging(staging.afterShards());
             expiries.startFinalizing();
-            runner.run(
-                    slotsByNode(primaries, selection), primaries, targetAccess, progress, (assigned, nodes, sink) -> {
-                        for (BitSet slots : assigned) {
-                            expiries.finalizeTimes(nodes, slots, selection, KeyHashes.newSet(), sink);
-                        }
-                    });
+            List<BitSet> parts = slotsByNode(primaries, selection);
+            runner.run(parts, primaries, targetAccess, progress, (assigned, nodes, sink) -> {
+                for (BitSet slots : assigned) {
+                    expiries.finalizeTimes(nodes, slots, selection, KeyHashes.newSet(), sink);
+                }
+            });
         }
     }
 
     /** Removes the selected keys that the target has. */
     void removeSelected(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
-        runner.run(
-                slotsByNode(primaries, options.selection),
-                primaries,
-                targetAccess,
-                progress,
-                (assigned, nodes, sink) -> {
-                    for (BitSet slots : assigned) {
-                        sink.runScan(new TargetSweep(nodes, slots, options.selection)
-                                .deletionScan(Databases.ALL, _ -> false));
-                    }
-                });
+        List<BitSet> parts = slotsByNode(primaries, options.selection);
+        runner.run(parts, primaries, targetAccess, progress, (assigned, nodes, sink) -> {
+            for (BitSet slots : assigned) {
+                sink.runScan(new TargetSweep(nodes, slots, options.selection).deletionScan(Databases.ALL, _ -> false));
+            }
+        });
     }
 
     /**
@@ -465,8 +445,7 @@ final class TargetLoader {
         }
         Map<TargetNode, BitSet> parts = new LinkedHashMap<>();
         for (int slot = 0; slot < KeySlot.COUNT; slot++) {
-            parts.computeIfAbsent(primaries.nodeOf(slot), primary -> new BitSet())
-                    .set(slot);
+            parts.computeIfAbsent(primaries.nodeOf(slot), _ -> new BitSet()).set(slot);
         }
         return List.copyOf(parts.values());
     }

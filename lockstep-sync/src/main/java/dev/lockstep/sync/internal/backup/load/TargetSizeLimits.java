@@ -6,10 +6,12 @@ import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.KeyText;
 import dev.lockstep.format.internal.key.Staging;
 import dev.lockstep.sync.internal.transfer.target.TargetNode;
+import dev.lockstep.topology.NodeAddress;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.SequencedMap;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
@@ -32,12 +34,14 @@ final class TargetSizeLimits {
 
     private record TrackedString(int database, long minBytes) {}
 
+    private record NodeSetting(NodeAddress node, String name) {}
+
     private final Consumer<String> warnings;
-    /** The limits in bytes, keyed by node address and setting name; -1 if the node does not reveal the setting. */
-    private final Map<String, Long> limits = new HashMap<>();
+    /** The limits in bytes; -1 if the node does not reveal the setting. */
+    private final Map<NodeSetting, Long> limits = new HashMap<>();
 
     /** The most recently written strings by key, to follow their growth by APPEND. */
-    private final Map<ByteBuffer, TrackedString> recentStrings =
+    private final SequencedMap<ByteBuffer, TrackedString> recentStrings =
             new LinkedHashMap<>(16, 0.75f, /* accessOrder= */ true);
 
     TargetSizeLimits(Consumer<String> warnings) {
@@ -88,7 +92,7 @@ final class TargetSizeLimits {
         requireWithinLimit(primary, command, length, MAX_BULK_LEN);
         recentStrings.put(key, new TrackedString(database, length));
         if (recentStrings.size() > MAX_TRACKED_STRINGS) {
-            recentStrings.remove(recentStrings.keySet().iterator().next());
+            recentStrings.pollFirstEntry();
         }
     }
 
@@ -102,11 +106,12 @@ final class TargetSizeLimits {
         if (length <= MIN_LIMIT_BYTES) {
             return;
         }
-        Long limit = limits.get(primary.address() + setting);
+        NodeSetting key = new NodeSetting(primary.address(), setting);
+        Long limit = limits.get(key);
         if (limit == null) {
             String value = primary.connection().setting(setting);
             limit = value != null && value.matches("\\d{1,18}") ? Long.parseLong(value) : -1;
-            limits.put(primary.address() + setting, limit);
+            limits.put(key, limit);
         }
         if (limit < 0 && setting.equals(MAX_BULK_LEN)) {
             warnings.accept("The files contain values larger than 1 MB. Cannot check whether " + primary.address()

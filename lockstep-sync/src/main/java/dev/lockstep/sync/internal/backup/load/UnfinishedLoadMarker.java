@@ -46,8 +46,11 @@ final class UnfinishedLoadMarker {
      * @throws OperatorNeededException if the earlier load selected all keys, or the same keys as this one
      */
     void checkForKeep() {
+        if (earlierMarker == null) {
+            return;
+        }
         String problem = "An earlier load has not finished (started "
-                + String.valueOf(earlierMarker).replaceFirst(" of ", ", selection: ")
+                + earlierMarker.replaceFirst(" of ", ", selection: ")
                 + "). Its keys may have stale values and placeholder TTLs of thousands of years";
         String deleteCommand = "DEL '" + key + "' on the target";
         if (earlierLoadSelected(KeySelection.ALL) || earlierLoadSelected(selection)) {
@@ -56,10 +59,8 @@ final class UnfinishedLoadMarker {
                     + " discards application writes to the selected keys. To use --existing keep anyway,"
                     + " first run " + deleteCommand);
         }
-        if (earlierMarker != null) {
-            warnings.accept(problem + ". Repeat that load with --existing replace, or delete its keys and run "
-                    + deleteCommand);
-        }
+        warnings.accept(
+                problem + ". Repeat that load with --existing replace, or delete its keys and run " + deleteCommand);
     }
 
     /** Call this before a load that writes keys directly under their final names. */

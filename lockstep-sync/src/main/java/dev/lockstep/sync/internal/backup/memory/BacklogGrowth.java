@@ -47,15 +47,12 @@ final class BacklogGrowth {
             throws IOException, RetryLaterException, InterruptedException {
         long[] stringLength = {Long.MAX_VALUE};
         if (value.family() == RdbType.Family.STRING && !expires) {
-            value.measure((hash, string, none) -> stringLength[0] = string.length());
+            value.measure((_, string, _) -> stringLength[0] = string.length());
         }
         // MSET carries a string uncompressed.
-        long bytes = needsPieces
-                ? measurePieces(value)
-                : keyLength
-                        + (stringLength[0] <= SnapshotWriter.MAX_MSET_VALUE_BYTES
-                                ? PAIR_BYTES + stringLength[0]
-                                : RESTORE_BYTES + value.length());
+        boolean fitsMset = stringLength[0] <= SnapshotWriter.MAX_MSET_VALUE_BYTES;
+        long valueBytes = fitsMset ? PAIR_BYTES + stringLength[0] : RESTORE_BYTES + value.length();
+        long bytes = needsPieces ? measurePieces(value) : keyLength + valueBytes;
         minBytes.add(isCertain ? bytes : 0);
         estimatedBytes.add(bytes + COMMAND_BYTES / 2 + followUpBytes(keyLength, expires));
         pieceBytes.add(needsPieces ? 0 : value.estimatedPieceBytes());

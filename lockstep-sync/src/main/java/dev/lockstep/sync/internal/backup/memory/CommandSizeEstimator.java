@@ -54,7 +54,7 @@ final class CommandSizeEstimator {
         ReplicatedCommand command = ReplicatedCommand.of(args);
         // An unknown (module) command may add up to its own length to its first key.
         if (command == null) {
-            update(database, args.bytes(1), Family.OTHER, (size, server) -> size.addUncertainBytes(args.totalBytes()));
+            update(database, args.bytes(1), Family.OTHER, (size, _) -> size.addUncertainBytes(args.totalBytes()));
             return;
         }
         int[] keyIndexes = command.keyPositions().indexesOrEmpty(args);
@@ -70,7 +70,7 @@ final class CommandSizeEstimator {
             case DEL, UNLINK -> Arrays.stream(keyIndexes).forEach(keyIndex -> remove(database, args.bytes(keyIndex)));
             case SET, MSET, MSETEX -> {
                 for (int keyIndex : keyIndexes) {
-                    update(database, args.bytes(keyIndex), Family.STRING, (size, server) -> {
+                    update(database, args.bytes(keyIndex), Family.STRING, (size, _) -> {
                         size.set(StringSize.of(args.view(keyIndex + 1)));
                         size.expires =
                                 CommandExpiry.expireAtMillis(command, args).isPresent();
@@ -167,7 +167,7 @@ final class CommandSizeEstimator {
 
     private void applyTransfer(ReplicatedCommand command, int database, RespCommand args) {
         if (command == ReplicatedCommand.SMOVE) {
-            update(database, args.bytes(1), null, (size, server) -> size.remove(args.view(3)));
+            update(database, args.bytes(1), null, (size, _) -> size.remove(args.view(3)));
             update(
                     database,
                     args.bytes(2),
@@ -176,11 +176,11 @@ final class CommandSizeEstimator {
             return;
         }
         long[] moved = {0};
-        update(database, args.bytes(1), null, (size, server) -> {
+        update(database, args.bytes(1), null, (size, _) -> {
             moved[0] = size.averageElementBytes();
             size.removeAny(1);
         });
-        update(database, args.bytes(2), Family.LIST, (size, server) -> size.addEstimated(moved[0]));
+        update(database, args.bytes(2), Family.LIST, (size, _) -> size.addEstimated(moved[0]));
     }
 
     /** A key that is made from others, as by COPY or ZUNIONSTORE, may be empty or about as large as they are. */
@@ -277,13 +277,7 @@ final class CommandSizeEstimator {
             case HINCRBY -> size.put(args.view(2), COUNTER, maxTracked);
             case HSET, HMSET, HSETNX, HSETEX -> {
                 // The field-value pairs follow the key, or "FIELDS count" in HSETEX.
-                int first = command == ReplicatedCommand.HSETEX
-                        ? IntStream.range(2, count)
-                                        .filter(i -> args.argEquals(i, "FIELDS"))
-                                        .findFirst()
-                                        .orElse(count)
-                                + 2
-                        : 2;
+                int first = command == ReplicatedCommand.HSETEX ? indexOfFields(args) + 2 : 2;
                 for (int i = first; i + 1 < count; i += 2) {
                     size.put(args.view(i), StringSize.of(args.view(i + 1)), maxTracked);
                 }
@@ -307,6 +301,13 @@ final class CommandSizeEstimator {
                 size.addUncertainBytes(familyCreatedBy(command) == null ? 0 : args.totalBytes());
             }
         }
+    }
+
+    private static int indexOfFields(RespCommand hsetex) {
+        return IntStream.range(2, hsetex.argCount())
+                .filter(i -> hsetex.argEquals(i, "FIELDS"))
+                .findFirst()
+                .orElse(hsetex.argCount());
     }
 
     /** The length to which a write at an offset extends its string at least; 0 for other commands. */
@@ -346,9 +347,10 @@ final class CommandSizeEstimator {
                 || args.argEquals(first, "INCR")) {
             first++;
         }
-        for (int i = first + argsPerMember - 1;
-                i < args.argCount() && !args.argEquals(first, "XX");
-                i += argsPerMember) {
+        if (args.argEquals(first, "XX")) {
+            return; // it adds no member
+        }
+        for (int i = first + argsPerMember - 1; i < args.argCount(); i += argsPerMember) {
             size.put(args.view(i), StringSize.NONE, maxTracked);
         }
     }

@@ -109,22 +109,21 @@ final class KeySize {
         if (family == Family.STRING) {
             return layout.stringBytes(string);
         }
-        return family == Family.LIST && layout.compressesLists() ? 0 : collectionBytes(isHashTable(false));
+        boolean isCompressed = family == Family.LIST && layout.compressesLists();
+        return isCompressed ? 0 : collectionBytes(isHashTable(/* assumeDefaults= */ false));
     }
 
     /** Returns the known size, plus a proportional margin, the uncertain bytes, and slack per key, per type and per element. */
     long estimatedBytes() {
-        boolean isHashTable = isHashTable(true);
+        boolean isHashTable = isHashTable(/* assumeDefaults= */ true);
         long knownBytes = family == Family.STRING ? minBytes() : collectionBytes(isHashTable);
-        long slack;
-        if (family == Family.STREAM) {
-            slack = STREAM_SLACK_BYTES;
-        } else if (family == Family.SORTED_SET && isHashTable) {
-            slack = SKIP_LIST_SLACK_BYTES;
-        } else {
-            slack = 0;
-        }
-        long perElement = isHashTable ? TABLE_ELEMENT_SLACK_BYTES : family == Family.SORTED_SET ? Long.BYTES : 2;
+        long slack = switch (family) {
+            case STREAM -> STREAM_SLACK_BYTES;
+            case SORTED_SET -> isHashTable ? SKIP_LIST_SLACK_BYTES : 0;
+            default -> 0;
+        };
+        long perPackedElement = family == Family.SORTED_SET ? Long.BYTES : 2;
+        long perElement = isHashTable ? TABLE_ELEMENT_SLACK_BYTES : perPackedElement;
         return knownBytes
                 + knownBytes / (family == Family.STRING ? 16 : 5)
                 + uncertainBytes
@@ -139,13 +138,8 @@ final class KeySize {
     }
 
     private long collectionBytes(boolean isHashTable) {
-        return elementCount == 0
-                ? 0
-                : layout.collectionBytes(
-                        family,
-                        elementBytes
-                                + (isHashTable ? Math.max(addedTableOverhead, elementCount * minTableOverhead) : 0),
-                        isHashTable);
+        long overhead = isHashTable ? Math.max(addedTableOverhead, elementCount * minTableOverhead) : 0;
+        return elementCount == 0 ? 0 : layout.collectionBytes(family, elementBytes + overhead, isHashTable);
     }
 
     /** False if a command may have taken its last element. */
@@ -261,7 +255,6 @@ final class KeySize {
         long average = averageElementBytes();
         elementCount -= removed;
         reduceLowerBound(elementBytes - (long) ((double) removed * maxElementBytes)); // the cast saturates
-
         uncertainBytes = Math.max(0, uncertainBytes - Math.max(Math.min(1, count), removed) * average);
     }
 

@@ -40,12 +40,12 @@ record LimitedNode(MemoryLayout layout, boolean evictsExpiring) {
             throws RetryLaterException, InterruptedException {
         ServerConnection node = primary.connection();
         Map<String, String> settings = new HashMap<>();
-        for (Reply reply : node.callAll(List.of(
-                RespCommand.of("CONFIG", "GET", "*-max-*"), RespCommand.of("CONFIG", "GET", "list-compress-depth")))) {
+        List<RespCommand> queries = List.of(
+                RespCommand.of("CONFIG", "GET", "*-max-*"), RespCommand.of("CONFIG", "GET", "list-compress-depth"));
+        for (Reply reply : node.callAll(queries)) {
             for (int i = 1; i < reply.elements().size(); i += 2) {
-                settings.put(
-                        String.valueOf(reply.element(i - 1).string()),
-                        String.valueOf(reply.element(i).string()));
+                String name = String.valueOf(reply.element(i - 1).string());
+                settings.put(name, String.valueOf(reply.element(i).string()));
             }
         }
         // The layout needs only INFO and the settings, so the other facts stay empty.
@@ -73,12 +73,10 @@ record LimitedNode(MemoryLayout layout, boolean evictsExpiring) {
         commands.add(RespCommand.of(ascii("DEL"), probeKey));
         List<Reply> replies = node.callAll(commands);
         long firstBytes = replies.get(commandsPerValue - 1).number(0);
-        // How much more memory the second value takes than the first, which reveals the rounding; -1 if the probe
-        // failed.
-        long sizeStepBytes =
-                replies.stream().anyMatch(reply -> reply instanceof Reply.Failure || reply instanceof Reply.Nil)
-                        ? -1
-                        : replies.get(2 * commandsPerValue - 1).number(0) - firstBytes;
+        long secondBytes = replies.get(2 * commandsPerValue - 1).number(0);
+        boolean hasFailed =
+                replies.stream().anyMatch(reply -> reply instanceof Reply.Failure || reply instanceof Reply.Nil);
+        long sizeStepBytes = hasFailed ? -1 : secondBytes - firstBytes;
         if (facts.text("mem_allocator").startsWith("jemalloc")) {
             return sizeStepBytes == 0 ? MemoryLayout.Allocator.JEMALLOC_16 : MemoryLayout.Allocator.JEMALLOC_8;
         }

@@ -49,8 +49,6 @@ public final class MemoryEstimator {
     private long sourceUsedBytes;
 
     /**
-     * Creates an estimator.
-     *
      * @param maxHeapBytes the heap that the models of all primaries may use together
      * @param hasCommands whether the files have AOF commands, which may change the snapshot's keys later
      * @param survivesLoad whether a key still exists when the load has ended. A load may build a key under a temporary name; this test is
@@ -102,9 +100,9 @@ public final class MemoryEstimator {
         if (server == null || millisLeft <= 0) {
             return;
         }
-        // The last argument is how many members of a collection may be remembered individually, within the model's
-        // heap budget. Only later AOF commands need them, to tell an update from an addition.
-        KeySize size = KeySize.of(value, server.layout, hasCommands ? server.freeMembersForSnapshot() : 0);
+        // Only later AOF commands need individual members, to tell an update from an addition.
+        long maxTrackedMembers = hasCommands ? server.freeMembersForSnapshot() : 0;
+        KeySize size = KeySize.of(value, server.layout, maxTrackedMembers);
         if (millisLeft <= EXPIRES_SOON_MILLIS) {
             // The key may expire before the load ends, so all its bytes become uncertain.
             long estimatedBytes = size.estimatedBytes();
@@ -126,9 +124,10 @@ public final class MemoryEstimator {
         if (backlog != null) {
             backlog.addCommand(command);
         }
-        SimulatedServer server = command.totalBytes() < LARGE_REQUEST_BYTES ? null : serverOf(slot, true);
+        boolean isLarge = command.totalBytes() >= LARGE_REQUEST_BYTES;
+        SimulatedServer server = isLarge ? serverOf(slot, /* mayExpire= */ true) : null;
         if (server != null) {
-            server.recordRequest(command.totalBytes(), false);
+            server.recordRequest(command.totalBytes(), /* isCertain= */ false);
         }
         applyToServers(database, command);
         if (server != null) {

@@ -13,6 +13,7 @@ import dev.lockstep.sync.internal.transfer.server.ServerFacts;
 import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNode;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
+import dev.lockstep.topology.NodeAddress;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -66,17 +67,7 @@ public final class MemoryGuard implements WriteAdmission {
      * What the load's dry run has determined for one primary: its allocation sizes, its reserve, and the largest value that a command
      * computes from other keys.
      */
-    public static final class NodeProfile {
-        private final MemoryLayout layout;
-        private final long reserveBytes;
-        private final long largestDerivedBytes;
-
-        NodeProfile(MemoryLayout layout, long reserveBytes, long largestDerivedBytes) {
-            this.layout = layout;
-            this.reserveBytes = reserveBytes;
-            this.largestDerivedBytes = largestDerivedBytes;
-        }
-    }
+    public record NodeProfile(MemoryLayout layout, long reserveBytes, long largestDerivedBytes) {}
 
     private final TargetNodes primaries;
     private final TargetAccess targetAccess;
@@ -91,15 +82,14 @@ public final class MemoryGuard implements WriteAdmission {
         this.clocks = clocks;
         this.plan = plan;
         this.nextPollNanos = clocks.nowNanos();
-        // A primary that the plan lacks, because it was promoted after the memory check, gets the profile of any other
-        // primary.
-        plan.guardedNodes().values().stream()
-                .findAny()
-                .ifPresent(any -> primaries
-                        .all()
-                        .forEach(primary -> accounts.put(
-                                primary,
-                                new Account(primary, plan.guardedNodes().getOrDefault(primary.address(), any)))));
+        Map<NodeAddress, NodeProfile> profiles = plan.guardedNodes();
+        if (!profiles.isEmpty()) {
+            // For a primary that the plan lacks, because it was promoted after the memory check.
+            NodeProfile fallback = profiles.values().iterator().next();
+            for (TargetNode primary : primaries.all()) {
+                accounts.put(primary, new Account(primary, profiles.getOrDefault(primary.address(), fallback)));
+            }
+        }
     }
 
     /**
@@ -134,11 +124,8 @@ public final class MemoryGuard implements WriteAdmission {
             throws IOException, RetryLaterException, InterruptedException {
         Account account = Objects.requireNonNull(accounts.get(primary));
         MemoryLayout layout = account.profile.layout;
-        // Assume that the key has an expiry time (true). Only the value's total size is needed, so no members are
-        // tracked (0).
-        long bytes = layout.keyBytes(nameLength, true)
-                + withBuffers(
-                        layout, value.length(), KeySize.of(value, layout, 0).estimatedBytes());
+        long valueBytes = KeySize.of(value, layout, /* maxTracked= */ 0).estimatedBytes();
+        long bytes = layout.keyBytes(nameLength, /* expires= */ true) + withBuffers(layout, value.length(), valueBytes);
         if (!account.tryCharge(bytes)) {
             drain.run();
             if (plan.splitsValues()
@@ -164,13 +151,12 @@ public final class MemoryGuard implements WriteAdmission {
         if (account == null) {
             return;
         }
-        long bytes = withBuffers(
-                account.profile.layout,
-                args.totalBytes(),
-                ReplicatedCommand.of(args) == ReplicatedCommand.RESTORE
-                        ? CommandSizeEstimator.sizeOfRestore(args, targetAccess.format(), account.profile.layout, 0)
-                                .estimatedBytes()
-                        : args.totalBytes() + (long) BYTES_PER_ARGUMENT * args.argCount());
+        MemoryLayout layout = account.profile.layout;
+        long valueBytes = ReplicatedCommand.of(args) == ReplicatedCommand.RESTORE
+                ? CommandSizeEstimator.sizeOfRestore(args, targetAccess.format(), layout, /* maxTracked= */ 0)
+                        .estimatedBytes()
+                : args.totalBytes() + (long) BYTES_PER_ARGUMENT * args.argCount();
+        long bytes = withBuffers(layout, args.totalBytes(), valueBytes);
         if (!account.tryCharge(bytes)) {
             drain.run();
             account.measureAndCharge(bytes);
@@ -226,27 +212,19 @@ public final class MemoryGuard implements WriteAdmission {
     private static long replacedBytes(TargetNode primary, int database, ReplicatedCommand command, RespCommand args)
             throws RetryLaterException, InterruptedException {
         int otherDatabase = EffectDecision.destinationDatabaseOf(command, args);
-        return memoryUsage(
-                primary,
-                otherDatabase < 0 ? database : otherDatabase,
-                List.of(args.bytes(command.writtenKeyIndexes(args)[0])))[0];
+        byte[] destination = args.bytes(command.writtenKeyIndexes(args)[0]);
+        return memoryUsage(primary, otherDatabase < 0 ? database : otherDatabase, List.of(destination))[0];
     }
 
     private static long[] memoryUsage(TargetNode primary, int database, List<byte[]> keys)
             throws RetryLaterException, InterruptedException {
-        return keys.isEmpty()
-                ? new long[0]
-                : primary
-                        .connection()
-                        .callInDatabase(
-                                database,
-                                keys.stream()
-                                        .map(TargetMemory::memoryUsageCommand)
-                                        .toList(),
-                                error -> !error.isTransient())
-                        .stream()
-                        .mapToLong(reply -> reply.number(0))
-                        .toArray();
+        if (keys.isEmpty()) {
+            return new long[0];
+        }
+        List<RespCommand> queries = TargetMemory.memoryUsageCommands(keys);
+        return primary.connection().callInDatabase(database, queries, error -> !error.isTransient()).stream()
+                .mapToLong(reply -> reply.number(0))
+                .toArray();
     }
 
     /**

@@ -126,7 +126,7 @@ final class MemoryLayout {
     }
 
     private static long roundUp(long bytes, long step) {
-        return (bytes + step - 1) / step * step;
+        return Math.ceilDiv(bytes, step) * step;
     }
 
     /** The allocation for an SDS (the server's string type), including its header and terminator. */
@@ -199,23 +199,21 @@ final class MemoryLayout {
             return 0;
         }
         long entry = hasDictEntries ? allocationBytes(DICT_ENTRY_BYTES) : 0;
+        long packedBytes = elementBytes(family, name, value);
         // Newer releases put a field and its value, or a member and its skip list node, into one allocation.
-        return elementSlotBytes
-                - elementBytes(family, name, value)
-                + switch (family) {
-                    case HASH ->
-                        hasDictEntries
-                                ? entry + sdsBytes(name.length()) + sdsBytes(value.length())
-                                : Math.max(
-                                        elementBytes(family, name, value),
-                                        sharesFieldNames ? 0 : mergedAllocationBytes(name, value.length() + 4));
-                    case SORTED_SET ->
-                        hasDictEntries
-                                ? entry + sdsBytes(name.length()) + allocationBytes(40)
-                                : mergedAllocationBytes(name, orderBytes);
-                    case SET -> (packsListsAndSets ? 0 : entry) + sdsBytes(name.length());
-                    default -> throw new IllegalArgumentException("Type " + family + " has no hash table layout");
-                };
+        long tableBytes = switch (family) {
+            case HASH ->
+                hasDictEntries
+                        ? entry + sdsBytes(name.length()) + sdsBytes(value.length())
+                        : Math.max(packedBytes, sharesFieldNames ? 0 : mergedAllocationBytes(name, value.length() + 4));
+            case SORTED_SET ->
+                hasDictEntries
+                        ? entry + sdsBytes(name.length()) + allocationBytes(40)
+                        : mergedAllocationBytes(name, orderBytes);
+            case SET -> (packsListsAndSets ? 0 : entry) + sdsBytes(name.length());
+            default -> throw new IllegalArgumentException("Type " + family + " has no hash table layout");
+        };
+        return elementSlotBytes + tableBytes - packedBytes;
     }
 
     /**

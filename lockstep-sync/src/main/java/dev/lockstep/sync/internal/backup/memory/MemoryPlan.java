@@ -24,5 +24,6 @@ public record MemoryPlan(
         boolean allowsPieces,
         Map<NodeAddress, MemoryGuard.NodeProfile> guardedNodes) {
 
+    /** One round, in parallel, with nothing split or guarded. */
     public static final MemoryPlan UNLIMITED = new MemoryPlan(1, true, true, false, true, true, Map.of());
 }

@@ -18,6 +18,7 @@ import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import dev.lockstep.sync.internal.transfer.target.TargetSweep;
 import dev.lockstep.topology.NodeAddress;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -84,10 +85,7 @@ public final class TargetMemory {
     /** Whether applications may use other keys of the target during the load. */
     private final boolean targetMayBeInUse;
 
-    /**
-     * The primaries that can run out of memory. A node's {@code evictsExpiring()} means that it evicts keys with an expiry time, and that
-     * the user allows this.
-     */
+    /** The primaries that can run out of memory. */
     private final Map<NodeAddress, LimitedNode> limitedNodes = new HashMap<>();
 
     /** For the limited nodes whose backlog can still grow. */
@@ -196,14 +194,10 @@ public final class TargetMemory {
                 rounds = Math.max(rounds, roundsFor(estimate, sumOfPeaks, free));
             }
         }
-        return new MemoryPlan(
-                rounds > 1 && !knowsRemainingKeys ? MAX_ROUNDS : rounds,
-                parallel,
-                isCertainToFit,
-                splitsValues,
-                lazyFree,
-                pieces,
-                guardedNodes);
+        if (rounds > 1 && !knowsRemainingKeys) {
+            rounds = MAX_ROUNDS;
+        }
+        return new MemoryPlan(rounds, parallel, isCertainToFit, splitsValues, lazyFree, pieces, guardedNodes);
     }
 
     private Stream<MemoryEstimate> estimatesOf(TargetNode primary) {
@@ -242,12 +236,9 @@ public final class TargetMemory {
             warnOrRefuse(facts, minFinalBytes, sumOfPeaks + growthBytes, growthBytes, free);
         } else {
             long sourceBytes = node.evictsExpiring() ? 0 : sourceUsedPerPrimary();
-            warnOrRefuse(
-                    facts,
-                    Math.max(estimate.minPeakBytes(), minFinalBytes),
-                    Math.max(estimate.estimatedPeakBytes() + growthBytes, sourceBytes),
-                    growthBytes,
-                    free);
+            long minBytes = Math.max(estimate.minPeakBytes(), minFinalBytes);
+            long estimatedBytes = Math.max(estimate.estimatedPeakBytes() + growthBytes, sourceBytes);
+            warnOrRefuse(facts, minBytes, estimatedBytes, growthBytes, free);
         }
     }
 
@@ -287,13 +278,12 @@ public final class TargetMemory {
         }
         // A server without used_memory_startup is another product, and may keep its data in any way.
         boolean cannotFit = minBytes > free.maxBytes && facts.number("used_memory_startup") > 0;
-        String text = "Loading the data "
-                + (cannotFit
-                        ? "needs at least " + formatMegabytes(minBytes)
-                        : "may need " + formatMegabytes(estimatedBytes))
-                + " of memory, but " + facts.address() + " has room for " + formatMegabytes(free.estimatedBytes)
-                + " (maxmemory "
-                + formatMegabytes(facts.number("maxmemory")) + "). " + advice(facts.mayEvict() && !allowsEviction)
+        String need = cannotFit
+                ? "needs at least " + formatMegabytes(minBytes)
+                : "may need " + formatMegabytes(estimatedBytes);
+        String text = "Loading the data " + need + " of memory, but " + facts.address() + " has room for "
+                + formatMegabytes(free.estimatedBytes) + " (maxmemory " + formatMegabytes(facts.number("maxmemory"))
+                + "). " + advice(facts.mayEvict() && !allowsEviction)
                 + (backlogBytes > LOAD_OVERHEAD_BYTES
                         ? ". Lowering repl-backlog-size also helps: the replication backlog accounts for up to "
                                 + formatMegabytes(backlogBytes) + " of the required memory"
@@ -309,9 +299,8 @@ public final class TargetMemory {
             throw new OperatorNeededException(text + ". To try anyway, use --no-require-fit");
         }
         if (fit == FitRequirement.IF_DELETING && deletesKeys()) {
-            throw new OperatorNeededException(
-                    text
-                            + ". The load deletes the target's keys first, so a failure would lose them. To take that risk, use --no-require-fit");
+            throw new OperatorNeededException(text + ". The load deletes the target's keys first, so a failure would"
+                    + " lose them. To take that risk, use --no-require-fit");
         }
         warn(text);
     }
@@ -343,22 +332,24 @@ public final class TargetMemory {
                     limitedNodes.isEmpty() || primaries.keyCount() <= MetadataKeys.LEASE_KEY_COUNT ? 0 : Long.MAX_VALUE;
             primaries.all().forEach(primary -> freed.put(primary, bytes));
         } else if (replaces && !limitedNodes.isEmpty()) {
-            TargetKeyScan.of(primaries, SlotSets.all(), options.selection, (primary, database, keys) -> {
-                        if (limitedNodes.containsKey(primary.address()) && !keys.isEmpty()) {
-                            for (Reply size : primary.connection()
-                                    .callAll(keys.stream()
-                                            .map(TargetMemory::memoryUsageCommand)
-                                            .toList())) {
-                                long bytes = size instanceof Reply.Failure
-                                        ? Long.MAX_VALUE
-                                        : size.number(0) + UNREPORTED_BYTES_PER_KEY;
-                                freed.merge(primary, bytes, (a, b) -> a + b < 0 ? Long.MAX_VALUE : a + b);
-                            }
-                        }
-                    })
+            TargetKeyScan.PageHandler measuring = (primary, _, keys) -> {
+                if (limitedNodes.containsKey(primary.address()) && !keys.isEmpty()) {
+                    for (Reply size : primary.connection().callAll(memoryUsageCommands(keys))) {
+                        long bytes = size instanceof Reply.Failure
+                                ? Long.MAX_VALUE
+                                : size.number(0) + UNREPORTED_BYTES_PER_KEY;
+                        freed.merge(primary, bytes, (a, b) -> a + b < 0 ? Long.MAX_VALUE : a + b);
+                    }
+                }
+            };
+            TargetKeyScan.of(primaries, SlotSets.all(), options.selection, measuring)
                     .run();
         }
         return freed;
+    }
+
+    static List<RespCommand> memoryUsageCommands(List<byte[]> keys) {
+        return keys.stream().map(TargetMemory::memoryUsageCommand).toList();
     }
 
     static RespCommand memoryUsageCommand(byte[] key) {
