@@ -2,10 +2,7 @@ package dev.lockstep.sync.internal.verify.content;
 
 import dev.lockstep.sync.verify.Part;
 
-/**
- * Takes the elements of a key as they are read. An element is a name and a body, both as hashes: field and value, member and
- * score, position and bytes. Not thread-safe.
- */
+/** Takes the elements of a key as they are read, each as the 128-bit hashes of its name and its body. Not thread-safe. */
 public interface ElementSink {
 
     ElementSink NONE = (part, nameHigh, nameLow, bodyHigh, bodyLow) -> {};

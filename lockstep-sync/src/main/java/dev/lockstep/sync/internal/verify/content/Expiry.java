@@ -10,6 +10,8 @@ import java.time.Instant;
 public record Expiry(long earliestMillis, long latestMillis) {
 
     public static final Expiry NEVER = new Expiry(-1, -1);
+    /** The reply to PTTL or PEXPIRETIME for a key that does not exist. */
+    public static final long NO_SUCH_KEY = -2;
     /** Replicas of servers before 7.0 count a TTL from its arrival. Times that differ by at most this much count as equal. */
     private static final long TOLERANCE_MILLIS = 1_000;
 

@@ -40,7 +40,7 @@ public final class KeyReadState<E extends ElementSink> {
     private final boolean withValue;
 
     private @Nullable String type;
-    /** The reply to PTTL or PEXPIRETIME: -1 for no expiry, -2 for no key. */
+    /** The reply to PTTL or PEXPIRETIME; -1 for no expiry. */
     private long expiryReplyMillis = -1;
 
     private boolean usesRelativeExpiry;
@@ -71,12 +71,12 @@ public final class KeyReadState<E extends ElementSink> {
 
     /** @param sinkFactory creates the receiver of the elements; called again whenever the value is read again */
     static <E extends ElementSink> KeyReadState<E> of(byte[] key, HashKey hashKey, Function<HashKey, E> sinkFactory) {
-        return new KeyReadState<>(key, hashKey, sinkFactory, true);
+        return new KeyReadState<>(key, hashKey, sinkFactory, /* withValue= */ true);
     }
 
     /** Reads only whether there is such a key. */
     static KeyReadState<ElementSink> ofPresence(byte[] key, HashKey hashKey) {
-        return new KeyReadState<>(key, hashKey, _ -> ElementSink.NONE, false);
+        return new KeyReadState<>(key, hashKey, _ -> ElementSink.NONE, /* withValue= */ false);
     }
 
     /** Returns a new instance that reads the same key from the beginning. */
@@ -98,7 +98,7 @@ public final class KeyReadState<E extends ElementSink> {
         // Step 1: the type. A TTL is read here too, between two readings of the server's clock.
         if (type == null) {
             usesRelativeExpiry = !traits.absoluteExpiry();
-            ReadCommand ofType = ReadCommand.of((text, depth, index) -> type = ReadConnection.text(text), "TYPE", key);
+            ReadCommand ofType = ReadCommand.of((text, _, _) -> type = ReadConnection.text(text), "TYPE", key);
             return withValue && usesRelativeExpiry ? List.of(ofType, expiryCommand("PTTL")) : List.of(ofType);
         }
         if (!withValue || isAbsent() || isTooLarge) {
@@ -214,7 +214,7 @@ public final class KeyReadState<E extends ElementSink> {
     }
 
     boolean isAbsent() {
-        return KeyState.NONE.equals(type) || expiryReplyMillis == -2;
+        return KeyState.NONE.equals(type) || expiryReplyMillis == Expiry.NO_SUCH_KEY;
     }
 
     String type() {

@@ -52,7 +52,7 @@ final class OrderedContentReader extends ContentReader {
     }
 
     private ReadCommand range(long first, long last, ContentSize size) {
-        StreamedReply.ReplyHandler page = (bytes, depth, index) -> onElement(bytes, first, index);
+        StreamedReply.ReplyHandler page = (bytes, _, index) -> onElement(bytes, first, index);
         return (sortedSet
                         ? ReadCommand.of(page, "ZRANGE", key, first, last, "WITHSCORES")
                         : ReadCommand.of(page, "LRANGE", key, first, last))

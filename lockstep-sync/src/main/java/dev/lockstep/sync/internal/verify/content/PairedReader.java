@@ -31,25 +31,29 @@ public record PairedReader(
                 threads.submit(() ->
                         target.readStates(keys.stream().map(map::targetName).toList())),
                 source.readStates(keys));
-        // A key that this source database lacks may have reached the target from another merged database. It is then
-        // reported as absent on both sides, so that it is not a difference here.
         if (!merged.isEmpty()) {
-            List<Integer> absent = IntStream.range(0, keys.size())
-                    .filter(i -> states.get(i).source().isAbsent())
-                    .boxed()
-                    .toList();
-            Set<ByteBuffer> missingEverywhere = new HashSet<>();
-            missingInMerged(absent.stream().map(keys::get).toList())
-                    .forEach(key -> missingEverywhere.add(ByteBuffer.wrap(key)));
-            for (int i : absent) {
-                if (!missingEverywhere.contains(
-                        ByteBuffer.wrap(keys.get(i)))) { // the target's key belongs to another database
-                    states.set(
-                            i, new Both<>(states.get(i).source(), states.get(i).source()));
-                }
-            }
+            hideKeysOfMerged(keys, states);
         }
         return states;
+    }
+
+    /**
+     * A key that this source database lacks may have reached the target from a merged database. It is then reported as absent on both
+     * sides, so that it is no difference here.
+     */
+    private void hideKeysOfMerged(List<byte[]> keys, List<Both<KeyState>> states) throws InterruptedException {
+        List<byte[]> absent = IntStream.range(0, keys.size())
+                .filter(i -> states.get(i).source().isAbsent())
+                .mapToObj(keys::get)
+                .toList();
+        Set<ByteBuffer> missingEverywhere = new HashSet<>();
+        missingInMerged(absent).forEach(key -> missingEverywhere.add(ByteBuffer.wrap(key)));
+        for (int i = 0; i < keys.size(); i++) {
+            KeyState atSource = states.get(i).source();
+            if (atSource.isAbsent() && !missingEverywhere.contains(ByteBuffer.wrap(keys.get(i)))) {
+                states.set(i, new Both<>(atSource, atSource));
+            }
+        }
     }
 
     /** The keys that one reading does not show to be equal. */
@@ -79,10 +83,8 @@ public record PairedReader(
     /** Reads one key, and passes its elements to the sink that {@code sinks} makes for each side. */
     public <E extends ElementSink> Both<KeyReadState<E>> read(byte[] key, Function<HashKey, E> sinks)
             throws InterruptedException {
-        return PairedReader.<KeyReadState<E>>join(
-                        threads.submit(() -> target.read(List.of(map.targetName(key)), sinks)),
-                        source.read(List.of(key), sinks))
-                .getFirst();
+        Future<List<KeyReadState<E>>> atTarget = threads.submit(() -> target.read(List.of(map.targetName(key)), sinks));
+        return join(atTarget, source.read(List.of(key), sinks)).getFirst();
     }
 
     private static <T> List<Both<T>> join(Future<List<T>> atTarget, List<T> atSource) throws InterruptedException {

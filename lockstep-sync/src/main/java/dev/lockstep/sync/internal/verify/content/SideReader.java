@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -83,6 +84,10 @@ public final class SideReader {
             reading = reading.fresh();
             redirect = to;
         }
+    }
+
+    public HashKey hashKey() {
+        return hashKey;
     }
 
     RoundTripTime roundTripTime() {
@@ -290,21 +295,12 @@ public final class SideReader {
 
     /** Handles the error replies to one key's commands. Returns a failure as text; null if there was none. */
     private @Nullable String handleRefusals(NodeAddress address, Pending pending) {
-        String refusal = null;
-        String commandName = "";
-        for (ReadCommand readCommand : pending.sentCommands) {
-            String problem = readCommand.refusal();
-            if (problem != null
-                    && (!readCommand.isOptional() || ErrorCode.of(problem).isTransientForReads())) {
-                refusal = problem;
-                commandName = readCommand.commandName();
-                break;
-            }
-        }
+        ReadCommand refused = firstRefused(pending.sentCommands);
         pending.sentCommands = List.of();
-        if (refusal == null) {
+        if (refused == null) {
             return null;
         }
+        String refusal = Objects.requireNonNull(refused.refusal());
         Redirect redirect = Redirect.of(refusal, address);
         if (redirect != null) {
             side.suspect(address, "the server redirects to another node");
@@ -321,11 +317,24 @@ public final class SideReader {
             pending.restart(null);
             return address + " returned " + refusal;
         }
+        String commandName = refused.commandName();
         String advice = ErrorCode.of(refusal) == ErrorCode.NOPERM
                 ? "; grant the user +" + commandName + " and the permission to read all keys (~*)"
                 : "";
         throw new SyncException("Cannot read the " + side + ": " + address + " rejected " + commandName + " (" + refusal
                 + ")" + advice);
+    }
+
+    /** Ignores a lasting refusal of an optional command. */
+    private static @Nullable ReadCommand firstRefused(List<ReadCommand> commands) {
+        for (ReadCommand command : commands) {
+            String refusal = command.refusal();
+            if (refusal != null
+                    && (!command.isOptional() || ErrorCode.of(refusal).isTransientForReads())) {
+                return command;
+            }
+        }
+        return null;
     }
 
     /** Whether the key's type or content changed during the reading. */

@@ -17,8 +17,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Reads and hashes a Redis stream for a comparison: its metadata, entries, groups, consumers and pending entries, but no idle times.
  *
- * <p>The caller sends what {@code nextCommands} returns until that is empty. Replies reach the nested handlers element by element:
- * {@code depth} is the array nesting level, and {@code index} the position in the array.
+ * <p>Replies reach the nested handlers element by element: {@code depth} is the array nesting level, and {@code index} the position there.
  *
  * <p>{@code hasher.name(a).body(b).end(part)} hashes one item with identity a and content b, and adds it to the digest of that part. Each
  * part, such as entries or groups, has its own digest, so that a report can say what differs.
@@ -40,10 +39,7 @@ public final class StreamContentReader extends ContentReader {
     private final ServerTraits server;
 
     private boolean started;
-    /**
-     * The ID ranges of the entries that are still unread. It splits them into ranges of about one page (one XRANGE reply), so that several
-     * pages can be pipelined.
-     */
+    /** The ID ranges of the entries that are still unread. */
     private final IdRanges unread = new IdRanges();
 
     private final List<Group> groups = new ArrayList<>();
@@ -62,13 +58,12 @@ public final class StreamContentReader extends ContentReader {
             commands.add(ReadCommand.of(new Header(), "XINFO", "STREAM", key));
             commands.add(ReadCommand.of(new Groups(), "XINFO", "GROUPS", key));
         }
-        // take() gets the estimated number of unread pages, and the number allowed in this round trip. expecting()
-        // declares the estimated reply size, here that of one page.
-        for (Range range : unread.take(size.pagesFrom(elementsRead), budget.pages())) {
-            Entries entries = new Entries(range, size.elementsPerPage());
-            commands.add(
-                    ReadCommand.of(entries, "XRANGE", key, range.start(), range.end(), "COUNT", size.elementsPerPage())
-                            .expecting(size.bytesOf(1)));
+        long pagesLeft = size.pagesFrom(elementsRead);
+        long count = size.elementsPerPage();
+        for (Range range : unread.take(pagesLeft, budget.pages())) {
+            Entries page = new Entries(range, count);
+            commands.add(ReadCommand.of(page, "XRANGE", key, range.start(), range.end(), "COUNT", count)
+                    .expecting(size.bytesOf(1)));
         }
         long bytesLeft = (long) budget.pages() * ContentSize.PAGE_BYTES - ReadCommand.expectedBytes(commands);
         for (int i = 0; i < groups.size() && bytesLeft > 0; i++) {
@@ -136,19 +131,19 @@ public final class StreamContentReader extends ContentReader {
                 if (name.equals("last-generated-id")) {
                     unread.expectUpTo(ReadConnection.text(bytes));
                 }
-                hasher.name(ByteBuffer.wrap(name.getBytes(StandardCharsets.UTF_8)))
-                        .body(bytes)
-                        .end(Part.STREAM);
+                hashName().body(bytes).end(Part.STREAM);
             }
         }
 
         @Override
         public void number(long number, int depth, int index) {
             if (depth == 1 && index % 2 == 1 && wanted.contains(name)) {
-                hasher.name(ByteBuffer.wrap(name.getBytes(StandardCharsets.UTF_8)))
-                        .body(number)
-                        .end(Part.STREAM);
+                hashName().body(number).end(Part.STREAM);
             }
+        }
+
+        private ElementHasher hashName() {
+            return hasher.name(ByteBuffer.wrap(name.getBytes(StandardCharsets.UTF_8)));
         }
     }
 

@@ -43,7 +43,7 @@ public final class StringContentReader extends ContentReader {
     private ReadCommand range(int length) {
         long first = nextOffset;
         nextOffset += length;
-        return ReadCommand.of((bytes, depth, index) -> onRange(bytes, first), "GETRANGE", key, first, nextOffset - 1);
+        return ReadCommand.of((bytes, _, _) -> onRange(bytes, first), "GETRANGE", key, first, nextOffset - 1);
     }
 
     private void onRange(@Nullable ByteBuffer bytes, long first) {

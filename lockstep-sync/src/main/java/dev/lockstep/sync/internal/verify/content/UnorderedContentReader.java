@@ -14,9 +14,7 @@ import org.jspecify.annotations.Nullable;
  * Reads a Redis hash or set, and computes its digest for a comparison. A small value is read with one command, and any other with HSCAN or
  * SSCAN.
  *
- * <p>The caller sends what {@code nextCommands} returns until that is empty. Replies arrive element by element, with their array nesting
- * {@code depth} and {@code index}. {@code hasher.name(a).body(b).end(part)} adds one element with identity a and content b to the digest of
- * either the values or the field expiry times.
+ * <p>{@code hasher.name(a).body(b).end(part)} adds one element to the digest of either the values or the field expiry times.
  */
 final class UnorderedContentReader extends ContentReader {
     /* HSCAN and SSCAN may return an element twice if the hash table shrinks meanwhile. That shows as more elements than HLEN or SCARD
@@ -32,21 +30,20 @@ final class UnorderedContentReader extends ContentReader {
     private boolean hasExpiringFields;
     private List<byte[]> fieldsAwaitingExpiry = new ArrayList<>();
 
-    /** @param readsFieldExpiry whether to ask when fields expire */
     private UnorderedContentReader(
             byte[] key, boolean isHash, boolean readsFieldExpiry, ContentSize size, ElementHasher hasher) {
         super(key, size, hasher);
         this.isHash = isHash;
-        this.readsFieldExpiry = isHash && readsFieldExpiry;
+        this.readsFieldExpiry = readsFieldExpiry;
         this.small = size.isSmall();
     }
 
     static UnorderedContentReader ofSet(byte[] key, ContentSize size, ElementHasher hasher) {
-        return new UnorderedContentReader(key, false, false, size, hasher);
+        return new UnorderedContentReader(key, /* isHash= */ false, /* readsFieldExpiry= */ false, size, hasher);
     }
 
     static UnorderedContentReader ofHash(byte[] key, boolean readsFieldExpiry, ContentSize size, ElementHasher hasher) {
-        return new UnorderedContentReader(key, true, readsFieldExpiry, size, hasher);
+        return new UnorderedContentReader(key, /* isHash= */ true, readsFieldExpiry, size, hasher);
     }
 
     @Override
@@ -68,11 +65,10 @@ final class UnorderedContentReader extends ContentReader {
         int pages = size.guessed() ? 1 : pagesAllowed;
         long count = small ? size.elements() : pages * size.elementsPerPage();
         ReadCommand command = small
-                ? ReadCommand.of((bytes, depth, index) -> onElement(bytes, index), isHash ? "HGETALL" : "SMEMBERS", key)
+                ? ReadCommand.of((bytes, _, index) -> onElement(bytes, index), isHash ? "HGETALL" : "SMEMBERS", key)
                 : ReadCommand.of(this::onScanReply, isHash ? "HSCAN" : "SSCAN", key, cursor, "COUNT", count);
         long fieldNameBytes =
                 readsFieldExpiry ? Math.min(count, size.elements()) * ContentSize.ELEMENT_OVERHEAD_BYTES : 0;
-        // expecting() declares the estimated reply size, with which the caller limits the bytes in flight.
         return command.expecting(size.bytesOf(pages) + fieldNameBytes);
     }
 
@@ -107,23 +103,20 @@ final class UnorderedContentReader extends ContentReader {
         fieldsAwaitingExpiry = new ArrayList<>();
         List<Object> args = new ArrayList<>(List.of("HPEXPIRETIME", key, "FIELDS", fields.size()));
         args.addAll(fields);
-        return ReadCommand.of(
-                        new StreamedReply.ReplyHandler() {
-                            @Override
-                            public void onText(@Nullable ByteBuffer bytes, int depth, int index) {}
+        StreamedReply.ReplyHandler handler = new StreamedReply.ReplyHandler() {
+            @Override
+            public void onText(@Nullable ByteBuffer bytes, int depth, int index) {}
 
-                            @Override
-                            public void number(long expiresAtMillis, int depth, int index) {
-                                if (expiresAtMillis >= 0) {
-                                    hasExpiringFields = true;
-                                    hasher.name(ByteBuffer.wrap(fields.get(index)))
-                                            .body(expiresAtMillis)
-                                            .end(Part.FIELD_EXPIRY);
-                                }
-                            }
-                        },
-                        args.toArray())
-                .expecting(fields.size() * ContentSize.ELEMENT_OVERHEAD_BYTES);
+            @Override
+            public void number(long expiresAtMillis, int depth, int index) {
+                if (expiresAtMillis >= 0) {
+                    hasExpiringFields = true;
+                    ByteBuffer field = ByteBuffer.wrap(fields.get(index));
+                    hasher.name(field).body(expiresAtMillis).end(Part.FIELD_EXPIRY);
+                }
+            }
+        };
+        return ReadCommand.of(handler, args.toArray()).expecting(fields.size() * ContentSize.ELEMENT_OVERHEAD_BYTES);
     }
 
     @Override

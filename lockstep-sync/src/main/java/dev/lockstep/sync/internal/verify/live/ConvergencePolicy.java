@@ -31,6 +31,7 @@ final class ConvergencePolicy {
 
     enum Next {
         ANOTHER_ROUND,
+        /** A round is now short enough to run with writes paused. */
         PAUSE,
         GIVE_UP
     }

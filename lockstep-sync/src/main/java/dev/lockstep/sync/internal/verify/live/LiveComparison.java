@@ -51,9 +51,7 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
 
     private static final Duration REPAIR_TIMEOUT = Duration.ofSeconds(10);
 
-    /** Holds the connections to both sides, and does the reading and comparing. */
     private final VerifyRun run;
-
     private final VerifySettings settings;
     /** Reports each source change that the copy processes, already mapped to the target's database and key name. */
     private final KeyChangeNotifier sourceChanges;
@@ -99,14 +97,10 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
         this.results = results;
         this.progressLines = progressLines;
         this.dirtyKeys = new RecheckKeys(key -> settings.sourceName(key) != null, MAX_DIRTY_KEY_BYTES);
-        // The last argument says whether all keys of the target are compared.
-        this.targetChanges = new TargetChanges(
-                run.target(),
-                dirtyKeys,
-                settings.slotsAtTarget(),
-                settings.filter().isAll()
-                        && settings.databases().isEmpty()
-                        && settings.map().isIdentity());
+        boolean comparesAllKeys = settings.filter().isAll()
+                && settings.databases().isEmpty()
+                && settings.map().isIdentity();
+        this.targetChanges = new TargetChanges(run.target(), dirtyKeys, settings.slotsAtTarget(), comparesAllKeys);
     }
 
     private long nowNanos() {
@@ -136,12 +130,11 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
     public void compareAll() throws InterruptedException {
         progress.resetInterval();
         CountDownLatch scanned = new CountDownLatch(1);
-        Future<?> rounds = run.inBackground(() -> {
+        Future<?> rounds = run.runInBackground(() -> {
             while (scanned.getCount() > 0) {
                 compareChanged();
                 scanned.await(ROUND_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
             }
-            return true;
         });
         try {
             run.compareAll(this::markDirtyOrAbortScan);
@@ -220,17 +213,9 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
                 continue;
             }
             long changes = sourceChangeCount.get() - reportedBefore;
-            // PAUSE: a round is now short enough to run with writes paused. GIVE_UP: the rounds stay too long, or the
-            // dirty keys no longer fit into memory.
             ConvergencePolicy.Next next = dirtyKeys.hasOverflowed()
                     ? ConvergencePolicy.Next.GIVE_UP
                     : policy.afterRound(roundNanos, run.roundTripTime(), round.isMostlyLargeKeys());
-            if (next != ConvergencePolicy.Next.GIVE_UP) {
-                convergeSmallKeys();
-            }
-            if (next == ConvergencePolicy.Next.PAUSE) {
-                break;
-            }
             if (next == ConvergencePolicy.Next.GIVE_UP) {
                 if (isDifferent(round, changes)) {
                     return false;
@@ -240,6 +225,10 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
                             policy.failureMessage(round, Duration.ofNanos(roundNanos), dirtyKeys.hasOverflowed()));
                 }
                 progressLines.accept(ConvergencePolicy.warning(round, Duration.ofNanos(roundNanos)));
+                break;
+            }
+            convergeSmallKeys();
+            if (next == ConvergencePolicy.Next.PAUSE) {
                 break;
             }
         }
@@ -315,15 +304,12 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
     private ComparisonRound read(Set<DatabaseKey> keys, Consumer<ComparisonRound> onProgress)
             throws InterruptedException {
         Map<Integer, List<byte[]>> byDatabase = new TreeMap<>();
-        keys.forEach(key -> byDatabase
-                .computeIfAbsent(key.database(), any -> new ArrayList<>())
-                .add(key.bytes()));
+        for (DatabaseKey key : keys) {
+            byDatabase.computeIfAbsent(key.database(), _ -> new ArrayList<>()).add(key.bytes());
+        }
         ComparisonRound round = new ComparisonRound(keys.size());
-        Future<ComparisonRound> reading = run.inBackground(() -> {
-            run.read(byDatabase, round);
-            return round;
-        });
-        return BackgroundTasks.join(reading, () -> onProgress.accept(round));
+        BackgroundTasks.join(run.runInBackground(() -> run.read(byDatabase, round)), () -> onProgress.accept(round));
+        return round;
     }
 
     /** Marks a key as dirty. The arguments are its database and name at the source; the dirty set uses the target's. */

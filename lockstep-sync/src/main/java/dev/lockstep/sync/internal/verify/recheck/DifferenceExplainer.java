@@ -37,7 +37,9 @@ public final class DifferenceExplainer {
     private static final Map<String, String> ELEMENT_NOUN_BY_TYPE =
             Map.of("set", "member", "hash", "field", "zset", "member", "stream", "entry");
 
-    /** Reads a key on both sides, and passes each side's element hashes to a new collector, which {@code elements()} returns. */
+    private static final String MATCHES_NOW =
+            "differed during the comparison, but matched when re-read for this report";
+
     private final PairedReader sides;
 
     public DifferenceExplainer(PairedReader sides) {
@@ -71,23 +73,8 @@ public final class DifferenceExplainer {
     }
 
     private List<Finding> explainContent(Suspect suspect, String type) throws InterruptedException {
-        BitSet buckets = Buckets.all();
-        if (elementCount(suspect.states().source())
-                        + elementCount(suspect.states().target())
-                > ElementSample.MAX_ELEMENTS) {
-            Both<KeyReadState<Buckets>> bucketDigests = sides.read(suspect.key(), Buckets::new);
-            buckets = bucketDigests
-                    .source()
-                    .elements()
-                    .differing(bucketDigests.target().elements());
-        }
-        BitSet wanted = buckets;
-        // Captures the hash function's key, which is needed to look up a stream's metadata fields by name.
-        HashKey[] hashKey = new HashKey[1];
-        Both<KeyReadState<ElementSample>> read = sides.read(suspect.key(), key -> {
-            hashKey[0] = key;
-            return new ElementSample(wanted);
-        });
+        BitSet buckets = bucketsToSample(suspect);
+        Both<KeyReadState<ElementSample>> read = sides.read(suspect.key(), _ -> new ElementSample(buckets));
         Both<ElementSample> samples =
                 new Both<>(read.source().elements(), read.target().elements());
         // The number of elements, or of bytes for a string.
@@ -97,10 +84,20 @@ public final class DifferenceExplainer {
         for (Part part : Part.values()) {
             // COUNTED and OWNER are auxiliary digests, which would repeat the findings of READ_COUNT and PENDING.
             if (suspect.kinds().contains(part.kind) && part != Part.COUNTED && part != Part.OWNER) {
-                findings.add(new Finding(part.kind, describePart(part, type, lengths, samples, hashKey[0])));
+                findings.add(new Finding(part.kind, describePart(part, type, lengths, samples)));
             }
         }
         return findings;
+    }
+
+    /** All buckets if both values fit into a sample, and otherwise those that differ. */
+    private BitSet bucketsToSample(Suspect suspect) throws InterruptedException {
+        Both<KeyState> states = suspect.states();
+        if (elementCount(states.source()) + elementCount(states.target()) <= ElementSample.MAX_ELEMENTS) {
+            return Buckets.all();
+        }
+        Both<KeyReadState<Buckets>> digests = sides.read(suspect.key(), Buckets::new);
+        return digests.source().elements().differing(digests.target().elements());
     }
 
     private static long elementCount(KeyState state) {
@@ -111,14 +108,13 @@ public final class DifferenceExplainer {
         return count;
     }
 
-    private static String describePart(
-            Part part, String type, Both<Long> lengths, Both<ElementSample> samples, HashKey hashKey) {
+    private String describePart(Part part, String type, Both<Long> lengths, Both<ElementSample> samples) {
         ElementSample.Comparison comparison = ElementSample.compare(samples.source(), samples.target(), part);
         boolean isTruncated = samples.source().isFull() || samples.target().isFull();
         return switch (part) {
             case VALUE -> "value: " + describeValue(type, lengths, comparison, isTruncated);
             case FIELD_EXPIRY -> "field TTLs: " + describeCounts("field", comparison, isTruncated);
-            case STREAM -> "stream: " + describeStreamHeader(samples, hashKey);
+            case STREAM -> "stream: " + describeStreamHeader(samples);
             case GROUP -> "groups: " + describeCounts("group", comparison, isTruncated);
             case READ_COUNT, COUNTED -> "entries read: " + describeCounts("group", comparison, isTruncated);
             case CONSUMER -> "consumers: " + describeCounts("consumer", comparison, isTruncated);
@@ -140,10 +136,13 @@ public final class DifferenceExplainer {
                                 : ", first difference at element " + comparison.firstPosition());
             case "set", "hash", "zset", "stream" ->
                 describeCounts(ELEMENT_NOUN_BY_TYPE.getOrDefault(type, "element"), comparison, isTruncated);
-            default ->
-                "the DUMP payloads differ, but the values may still be equal; type " + type
-                        + " can be compared only with DUMP";
+            default -> describeDifferentDumps(type);
         };
+    }
+
+    static String describeDifferentDumps(String type) {
+        return "the DUMP payloads differ, but the values may still be equal; type " + type
+                + " can be compared only with DUMP";
     }
 
     private static String describeCounts(String noun, ElementSample.Comparison comparison, boolean isTruncated) {
@@ -152,7 +151,7 @@ public final class DifferenceExplainer {
         appendCount(text, comparison.missing(), noun, "is missing in the target", "are missing in the target");
         appendCount(text, comparison.extra(), noun, "is only in the target", "are only in the target");
         if (text.length() == 0) {
-            return "differed during the comparison, but matched when re-read for this report";
+            return MATCHES_NOW;
         }
         return (isTruncated ? "at least " : "") + text;
     }
@@ -167,19 +166,17 @@ public final class DifferenceExplainer {
         }
     }
 
-    private static String describeStreamHeader(Both<ElementSample> samples, HashKey hashKey) {
+    private String describeStreamHeader(Both<ElementSample> samples) {
         StringJoiner differing = new StringJoiner(", ");
         for (String field : StreamContentReader.HEADER_FIELDS) {
-            ElementSample.Name name = nameOf(field, hashKey);
+            ElementSample.Name name = nameOf(field, sides.source().hashKey());
             ElementSample.Body atSource = samples.source().of(Part.STREAM).get(name);
             ElementSample.Body atTarget = samples.target().of(Part.STREAM).get(name);
             if (!Objects.equals(atSource, atTarget)) {
                 differing.add(field);
             }
         }
-        return differing.length() == 0
-                ? "differed during the comparison, but matched when re-read for this report"
-                : "different " + differing;
+        return differing.length() == 0 ? MATCHES_NOW : "different " + differing;
     }
 
     /**
@@ -188,7 +185,7 @@ public final class DifferenceExplainer {
      */
     private static ElementSample.Name nameOf(String text, HashKey hashKey) {
         ElementSample.Name[] name = new ElementSample.Name[1];
-        new ElementHasher(hashKey, (part, high, low, bodyHigh, bodyLow) -> name[0] = new ElementSample.Name(high, low))
+        new ElementHasher(hashKey, (_, high, low, _, _) -> name[0] = new ElementSample.Name(high, low))
                 .name(ByteBuffer.wrap(text.getBytes(StandardCharsets.UTF_8)))
                 .end(Part.STREAM);
         return name[0];

@@ -73,7 +73,7 @@ final class SourceChanges implements ChangeFeed.Listener, AutoCloseable {
             isTracking = false;
             if (connect() || wasTracking) {
                 writeCounters = null;
-                onFlush();
+                onFlush(); // any key may have changed while none was tracked
                 isTracking = !feeds.isEmpty();
             }
         }
@@ -97,7 +97,7 @@ final class SourceChanges implements ChangeFeed.Listener, AutoCloseable {
         }
     }
 
-    /** Tracks all primaries or none, and returns which. */
+    /** Starts tracking all primaries, or none. Returns whether it tracks them. */
     private boolean connect() throws InterruptedException {
         closeFeeds();
         Set<NodeAddress> primaries = source.primaries();

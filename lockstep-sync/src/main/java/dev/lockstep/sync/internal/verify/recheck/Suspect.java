@@ -42,10 +42,12 @@ public final class Suspect {
     private final byte[] key;
     private final long timeoutNanos;
     private long firstReadNanos;
+    /** Since when all readings of both sides have been the same. */
     private long unchangedSinceNanos;
     /** When a read last showed a change in the source. Tracking does not report those of a stream's groups. */
     private long seenChangeNanos = Long.MIN_VALUE;
 
+    /** The {@link Writes#lastChangeNanos} of the previous reading. */
     private long reportedChangeNanos;
     /** Whether a read has shown a change or a difference. */
     private boolean isBusy;

@@ -11,7 +11,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.PriorityQueue;
 import java.util.Set;
-import java.util.concurrent.Callable;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -19,11 +18,11 @@ import org.jspecify.annotations.Nullable;
  * Rereads the keys that have differed between source and target, or have changed (suspects). Each {@link Suspect} schedules its own next
  * read, and decides its verdict.
  *
- * <p>One thread runs {@code call}. Any thread may add keys, and blocks while too many are pending.
+ * <p>One thread runs {@link #run}. Any thread may add keys, and blocks while too many are pending.
  */
-public final class SuspectRechecker implements Callable<Boolean> {
+public final class SuspectRechecker {
 
-    /** Receives each key that was not found equal, on the thread of {@link #call}. */
+    /** Receives each key that was not found equal, on the thread of {@link #run}. */
     public interface VerdictListener {
         void onVerdict(Suspect suspect, Suspect.Verdict verdict) throws InterruptedException;
     }
@@ -102,13 +101,11 @@ public final class SuspectRechecker implements Callable<Boolean> {
         complete = true;
     }
 
-    /** Runs until {@code complete()} has been called and every key has a verdict. Always returns true. */
-    @Override
-    public Boolean call() throws InterruptedException {
+    /** Runs until {@link #complete()} has been called and every key has a verdict. */
+    public void run() throws InterruptedException {
         for (List<Suspect> due = awaitDue(batchSize()); due != null; due = awaitDue(batchSize())) {
             recheck(due);
         }
-        return true;
     }
 
     private int batchSize() {

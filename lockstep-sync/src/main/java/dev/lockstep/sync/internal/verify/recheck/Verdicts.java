@@ -58,10 +58,8 @@ public final class Verdicts {
 
     private static List<Finding> whyUnsettled(Suspect suspect) {
         if (suspect.differsOnlyInDump()) {
-            return List.of(new Finding(
-                    Kind.VALUE,
-                    "the DUMP payloads differ, but the values may still be equal; type "
-                            + suspect.states().source().type() + " can be compared only with DUMP"));
+            String type = suspect.states().source().type();
+            return List.of(new Finding(Kind.VALUE, DifferenceExplainer.describeDifferentDumps(type)));
         }
         String reason = suspect.isWaitingForTarget() ? "the target did not catch up; " : "kept changing; ";
         if (suspect.kinds().isEmpty()) {

@@ -52,7 +52,7 @@ public final class ComparisonRound {
     public synchronized void add(int database, byte[] key, Both<KeyState> states) {
         readCount++;
         if (KeyState.mayDiffer(states.source(), states.target())) {
-            unequal.computeIfAbsent(database, any -> new ArrayList<>()).add(key);
+            unequal.computeIfAbsent(database, _ -> new ArrayList<>()).add(key);
         }
         if (KeyState.onlyExpiresLate(states.source(), states.target())) {
             lateExpiries.put(DatabaseKey.of(database, key), states.source().expiry());
@@ -95,11 +95,12 @@ public final class ComparisonRound {
 
     /** The largest keys, as text for the user; empty if none is large. */
     public synchronized String describeLargest() {
-        return large.stream()
-                        .sorted(Comparator.comparingLong(key -> -key.size().bytes()))
-                        .limit(MAX_REPORTED_KEYS)
-                        .map(LargeKey::toString)
-                        .collect(Collectors.joining("; "))
-                + (large.size() > MAX_REPORTED_KEYS ? "; and " + (large.size() - MAX_REPORTED_KEYS) + " more" : "");
+        String largest = large.stream()
+                .sorted(Comparator.comparingLong(key -> -key.size().bytes()))
+                .limit(MAX_REPORTED_KEYS)
+                .map(LargeKey::toString)
+                .collect(Collectors.joining("; "));
+        int unreported = large.size() - MAX_REPORTED_KEYS;
+        return unreported > 0 ? largest + "; and " + unreported + " more" : largest;
     }
 }

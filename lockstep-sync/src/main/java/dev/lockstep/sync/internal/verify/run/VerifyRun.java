@@ -50,7 +50,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
-import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -69,6 +68,8 @@ public final class VerifyRun implements AutoCloseable {
     private final NetworkThreads network;
     private final Side source;
     private final Side target;
+    private final SideInspector atSource;
+    private final SideInspector atTarget;
     private final VerifySettings settings;
     /** The random key of the hash function that both sides use for their digests. */
     private final HashKey hashKey;
@@ -92,6 +93,8 @@ public final class VerifyRun implements AutoCloseable {
         this.network = network;
         this.source = source;
         this.target = target;
+        this.atSource = new SideInspector(source);
+        this.atTarget = new SideInspector(target);
         this.settings = settings;
         SecureRandom random = new SecureRandom();
         this.hashKey = new HashKey(random.nextLong(), random.nextLong());
@@ -101,7 +104,6 @@ public final class VerifyRun implements AutoCloseable {
                 : WriteMonitor.NONE;
         this.startNanos = source.nanoClock().getAsLong();
         this.rate = new RateLimiter(settings.maxKeysPerSecond(), source.nanoClock());
-
         this.threads = Executors.newCachedThreadPool(
                 Thread.ofPlatform().daemon().name("lockstep-verify-", 1).factory());
     }
@@ -136,7 +138,7 @@ public final class VerifyRun implements AutoCloseable {
     /** Runs a whole comparison of keys and function libraries, from connecting to closing. */
     public static VerifyResult compare(VerifySettings settings, boolean monitorsWrites) throws InterruptedException {
         try (VerifyRun run = open(settings, monitorsWrites)) {
-            run.compareAll(null);
+            run.compareAll(/* deferred= */ null);
             return run.result(run.compareFunctions());
         }
     }
@@ -155,9 +157,7 @@ public final class VerifyRun implements AutoCloseable {
      */
     public void compareAll(@Nullable DeferredKeys deferred) throws InterruptedException {
         List<DatabasePair> uriDatabases = settings.databasesOfUris();
-        SideInspector atSource = new SideInspector(source);
-        SideInspector atTarget = new SideInspector(target);
-        requireTwoDeployments(uriDatabases, atSource, atTarget);
+        requireTwoDeployments(uriDatabases);
         List<Map<String, Long>> swaps = deferred == null ? swapCounts() : null;
         Map<Integer, Long> sourceKeys = atSource.keysByDatabase();
         Map<Integer, Long> targetKeys = atTarget.keysByDatabase();
@@ -188,7 +188,7 @@ public final class VerifyRun implements AutoCloseable {
     private void awaitTarget(List<DatabasePair> pairs, Map<Integer, Long> sourceKeys) throws InterruptedException {
         int database = pairs.isEmpty() ? 0 : pairs.getFirst().source();
         long total = settings.estimateInSlots(sourceKeys.getOrDefault(database, 0L));
-        BackgroundTasks.Tick report = () -> settings.listener()
+        BackgroundTasks.Task report = () -> settings.listener()
                 .onProgress(new VerifyProgress(Phase.COMPARE, database, 0, total, 0, 0, 0, elapsed()));
         if (!BackgroundTasks.join(inBackground(writes::start), report)) {
             coverageWarnings.add("the target lags behind the source by more than the patience, so keys may have matched"
@@ -267,18 +267,10 @@ public final class VerifyRun implements AutoCloseable {
             return;
         }
         DatabasePair pair = pair(database);
-        SuspectRechecker rechecker = newRechecker(pair, readerFor(pair), settleTimeout);
-        Future<?> recheckTask = inBackground(rechecker);
-        Future<?> adding = inBackground(() -> {
-            for (byte[] name : names) {
-                rechecker.add(name, /* mayBeRepeated= */ false);
-            }
-            rechecker.complete();
-            return true;
-        });
-        await(recheckTask, adding, progress(Phase.SETTLE, pair, 0, rechecker));
-        // Waits for the rechecker itself. This phase has no total, hence 0.
-        await(recheckTask, recheckTask, progress(Phase.SETTLE, pair, 0, rechecker));
+        Recheck recheck = new Recheck(pair, readerFor(pair), settleTimeout, /* deferred= */ null);
+        Future<?> adding = runInBackground(() -> recheck.add(names, /* mayBeRepeated= */ false));
+        recheck.await(adding, Phase.SETTLE, /* total= */ 0);
+        recheck.awaitVerdicts();
     }
 
     /** Describes the differences between the function libraries. Only a run that includes slot 0 compares them. Any thread may call it. */
@@ -286,16 +278,15 @@ public final class VerifyRun implements AutoCloseable {
         if (!settings.slots().get(0)) {
             return List.of();
         }
-        Map<String, Map<String, String>> atSource = new SideInspector(source).functions();
-        Map<String, Map<String, String>> atTarget = new SideInspector(target).functions();
+        Map<String, Map<String, String>> ofSource = atSource.functions();
+        Map<String, Map<String, String>> ofTarget = atTarget.functions();
         // A copy of a selection leaves the target's other libraries alone.
         if (settings.isTargetShared() || settings.hasSelection()) {
-            atTarget.values()
-                    .forEach(libraries -> libraries
-                            .keySet()
-                            .removeIf(name -> atSource.values().stream().noneMatch(own -> own.containsKey(name))));
+            Set<String> sourceNames = new HashSet<>();
+            ofSource.values().forEach(libraries -> sourceNames.addAll(libraries.keySet()));
+            ofTarget.values().forEach(libraries -> libraries.keySet().retainAll(sourceNames));
         }
-        return SideInspector.differences(atSource, atTarget);
+        return SideInspector.differences(ofSource, ofTarget);
     }
 
     /** Forgets which keys were found to differ or to be unsettled. No rechecker may be running. */
@@ -319,6 +310,13 @@ public final class VerifyRun implements AutoCloseable {
         return threads.submit(work);
     }
 
+    public Future<?> runInBackground(BackgroundTasks.Task task) {
+        return threads.submit(() -> {
+            task.run();
+            return null;
+        });
+    }
+
     private DatabasePair pair(int source) {
         return new DatabasePair(source, settings.map().targetDatabase(source));
     }
@@ -336,8 +334,6 @@ public final class VerifyRun implements AutoCloseable {
     private PairedReader readerFor(DatabasePair pair) throws InterruptedException {
         PairedReader known = readers.get(pair);
         if (known == null) {
-            SideInspector atSource = new SideInspector(source);
-            SideInspector atTarget = new SideInspector(target);
             // The stream counters of Redis 7.0 are compared only if both sides have them.
             boolean streamCounters = atSource.haveStreamCounters() && atTarget.haveStreamCounters();
             // Finds out whether the databases exist, since most clusters have only database 0.
@@ -359,19 +355,8 @@ public final class VerifyRun implements AutoCloseable {
         return known;
     }
 
-    private SuspectRechecker newRechecker(DatabasePair pair, PairedReader sides, Duration settleTimeout) {
-        DifferenceExplainer explainer = new DifferenceExplainer(sides);
-        return new SuspectRechecker(
-                sides,
-                writes,
-                settleTimeout.toNanos(),
-                source.nanoClock(),
-                (suspect, verdict) -> verdicts.add(pair.source(), suspect, verdict, explainer));
-    }
-
     /** A deployment that is compared with itself is always equal, which would hide a wrong URI. */
-    private void requireTwoDeployments(List<DatabasePair> uriDatabases, SideInspector atSource, SideInspector atTarget)
-            throws InterruptedException {
+    private void requireTwoDeployments(List<DatabasePair> uriDatabases) throws InterruptedException {
         boolean sameDatabases = uriDatabases.stream().allMatch(pair -> pair.source() == pair.target());
         if (sameDatabases && !Collections.disjoint(atSource.runIds(), atTarget.runIds())) {
             throw new SyncException("The " + source + " and the " + target
@@ -387,7 +372,7 @@ public final class VerifyRun implements AutoCloseable {
         TreeSet<Integer> numbers = new TreeSet<>(settings.databases());
         if (numbers.isEmpty()) {
             numbers.addAll(sourceKeys.keySet());
-            targetKeys.keySet().forEach(atTarget -> numbers.addAll(settings.sourceDatabases(atTarget)));
+            targetKeys.keySet().forEach(number -> numbers.addAll(settings.sourceDatabases(number)));
         }
         return numbers.stream().map(this::pair).toList();
     }
@@ -399,14 +384,13 @@ public final class VerifyRun implements AutoCloseable {
     private void compareDatabase(DatabasePair pair, Both<Long> totals, long beganNanos, @Nullable DeferredKeys deferred)
             throws InterruptedException {
         PairedReader sides = readerFor(pair);
-        SuspectRechecker rechecker = newRechecker(pair, sides, settings.settleTimeout());
-        Future<?> recheckTask = inBackground(rechecker);
+        Recheck recheck = new Recheck(pair, sides, settings.settleTimeout(), deferred);
         QuickPass quickPass = new QuickPass(source, target, pair, settings.map(), hashKey);
         ExtraKeySearch extraKeys = new ExtraKeySearch(
                 quickPass, sides, totals.source(), hashKey.first(), searchedDatabases.add(pair.target()));
         KeyScan ofSource = new KeyScan(
                 source, pair.source(), settings.filter(), settings.slots(), settings.settleTimeout(), rate, threads);
-        BatchExecutor.Work addSuspects = names -> addSuspects(pair, names, ofSource.hasRepeated(), rechecker, deferred);
+        BatchExecutor.Work addSuspects = names -> recheck.add(names, ofSource.hasRepeated());
         UnconfirmedReads reads = new UnconfirmedReads(writes, addSuspects);
         Checks equality = new Checks(
                 extraKeys::markCompared, reads.recording(quickPass::notProvenEqual), reads.recording(sides::unequal));
@@ -415,8 +399,7 @@ public final class VerifyRun implements AutoCloseable {
             reads.confirm();
             return missedSlots;
         });
-        warnOfMissedSlots(
-                source, await(recheckTask, comparing, progress(Phase.COMPARE, pair, totals.source(), rechecker)));
+        warnOfMissedSlots(source, recheck.await(comparing, Phase.COMPARE, totals.source()));
         comparedKeys += ofSource.keyCount();
         keysInPhase.set(0);
         // The patterns match source names. If keys are renamed, scan all keys; sourceNames() drops those that are
@@ -425,10 +408,9 @@ public final class VerifyRun implements AutoCloseable {
         KeyScan ofTarget = new KeyScan(
                 target, pair.target(), filter, settings.slotsAtTarget(), settings.settleTimeout(), rate, threads);
         Checks existence = new Checks(settings::sourceNames, extraKeys::findCandidates, extraKeys::findSuspects);
-        Future<BitSet> searching = inBackground(() -> scan(
-                ofTarget, existence, names -> addSuspects(pair, names, ofTarget.hasRepeated(), rechecker, deferred)));
-        warnOfMissedSlots(
-                target, await(recheckTask, searching, progress(Phase.EXTRA, pair, totals.target(), rechecker)));
+        Future<BitSet> searching =
+                inBackground(() -> scan(ofTarget, existence, names -> recheck.add(names, ofTarget.hasRepeated())));
+        warnOfMissedSlots(target, recheck.await(searching, Phase.EXTRA, totals.target()));
         writes.awaitReports();
         if (writes.lastChangeNanos() >= beganNanos) {
             String overflow = extraKeys.describeOverflow(pair.source(), ofSource.keyCount());
@@ -437,9 +419,7 @@ public final class VerifyRun implements AutoCloseable {
             }
         }
         keysInPhase.set(0);
-        rechecker.complete();
-        // Waits for the rechecker itself. This phase has no total, hence 0.
-        await(recheckTask, recheckTask, progress(Phase.SETTLE, pair, 0, rechecker));
+        recheck.awaitVerdicts();
     }
 
     /**
@@ -480,43 +460,58 @@ public final class VerifyRun implements AutoCloseable {
         return missedSlots;
     }
 
-    private static void addSuspects(
-            DatabasePair pair,
-            List<byte[]> names,
-            boolean mayBeRepeated,
-            SuspectRechecker rechecker,
-            @Nullable DeferredKeys deferred)
-            throws InterruptedException {
-        if (deferred != null) {
-            deferred.add(pair.source(), names);
-            return;
-        }
-        for (byte[] name : names) {
-            rechecker.add(name, mayBeRepeated);
-        }
-    }
+    /** Rechecks the suspects of one database in the background, from its construction until {@link #awaitVerdicts}. */
+    private final class Recheck {
+        private final int database;
+        private final @Nullable DeferredKeys deferred;
+        private final SuspectRechecker rechecker;
+        private final Future<?> task;
 
-    private Supplier<VerifyProgress> progress(Phase phase, DatabasePair pair, long total, SuspectRechecker rechecker) {
-        return () -> new VerifyProgress(
-                phase,
-                pair.source(),
-                keysInPhase.get(),
-                total,
-                verdicts.differing(),
-                verdicts.unsettled(),
-                rechecker.pendingCount(),
-                elapsed());
-    }
+        /** @param deferred receives the suspects in place of the rechecker, unless it is null */
+        Recheck(DatabasePair pair, PairedReader sides, Duration settleTimeout, @Nullable DeferredKeys deferred) {
+            DifferenceExplainer explainer = new DifferenceExplainer(sides);
+            SuspectRechecker.VerdictListener listener =
+                    (suspect, verdict) -> verdicts.add(pair.source(), suspect, verdict, explainer);
+            this.database = pair.source();
+            this.deferred = deferred;
+            this.rechecker = new SuspectRechecker(sides, writes, settleTimeout.toNanos(), source.nanoClock(), listener);
+            this.task = runInBackground(rechecker::run);
+        }
 
-    /** Waits for the work, and reports the progress meanwhile. A failure of the rechecker ends the wait too. */
-    private <T> T await(Future<?> recheckTask, Future<T> work, Supplier<VerifyProgress> progress)
-            throws InterruptedException {
-        return BackgroundTasks.join(work, () -> {
-            settings.listener().onProgress(progress.get());
-            if (recheckTask.isDone()) {
-                BackgroundTasks.join(recheckTask);
+        void add(List<byte[]> names, boolean mayBeRepeated) throws InterruptedException {
+            if (deferred != null) {
+                deferred.add(database, names);
+                return;
             }
-        });
+            for (byte[] name : names) {
+                rechecker.add(name, mayBeRepeated);
+            }
+        }
+
+        /** Waits for the work, and reports the progress meanwhile. A failure of the rechecker ends the wait too. */
+        <T> T await(Future<T> work, Phase phase, long total) throws InterruptedException {
+            return BackgroundTasks.join(work, () -> {
+                VerifyProgress progress = new VerifyProgress(
+                        phase,
+                        database,
+                        keysInPhase.get(),
+                        total,
+                        verdicts.differing(),
+                        verdicts.unsettled(),
+                        rechecker.pendingCount(),
+                        elapsed());
+                settings.listener().onProgress(progress);
+                if (task.isDone()) {
+                    BackgroundTasks.join(task);
+                }
+            });
+        }
+
+        /** Call it once all suspects have been added. */
+        void awaitVerdicts() throws InterruptedException {
+            rechecker.complete();
+            await(task, Phase.SETTLE, /* total= */ 0);
+        }
     }
 
     private void warnOfMissedSlots(Side side, BitSet overlooked) {

@@ -113,11 +113,10 @@ public record VerifySettings(
      */
     public byte @Nullable [] sourceName(byte[] atTarget) {
         byte[] name = map.sourceName(atTarget);
-        return name != null
-                        && filter.selectsUserKey(name)
-                        && KeyFilter.ALL.selectsUserKey(atTarget)
-                        && slots.get(KeySlot.of(name))
-                ? name
-                : null;
+        boolean isCompared = name != null
+                && filter.selectsUserKey(name)
+                && KeyFilter.ALL.selectsUserKey(atTarget)
+                && slots.get(KeySlot.of(name));
+        return isCompared ? name : null;
     }
 }

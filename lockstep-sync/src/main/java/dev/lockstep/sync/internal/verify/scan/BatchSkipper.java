@@ -15,6 +15,7 @@ final class BatchSkipper {
 
     /** Counts a batch, and returns whether it is to go without the shortcut. */
     boolean skipNextBatch() {
+        // The batch that finds 1 is the trial, and restarts the countdown.
         return batchesUntilTrial.getAndUpdate(left -> left == 1 ? BATCHES_PER_TRIAL : Math.max(0, left - 1)) > 1;
     }
 

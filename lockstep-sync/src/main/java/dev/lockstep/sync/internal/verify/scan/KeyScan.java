@@ -29,9 +29,7 @@ public final class KeyScan {
 
     private static final long PAUSE_MILLIS = 250;
 
-    /** The deployment to scan: the source or the target. */
     private final Side side;
-
     private final int database;
     private final KeyFilter filter;
     private final BitSet wantedSlots;
@@ -119,12 +117,7 @@ public final class KeyScan {
         List<Future<?>> scans = new ArrayList<>();
         for (String shard : owners.shardsWith(slots)) {
             scans.add(threads.submit(() -> {
-                scan(
-                        new ShardScan(side, shard, database, filter.scanPattern()),
-                        slots,
-                        owners.countedAt(shard),
-                        batches,
-                        work);
+                scanShard(shard, slots, owners.countedAt(shard), batches, work);
                 return null;
             }));
         }
@@ -139,14 +132,15 @@ public final class KeyScan {
     }
 
     /** @param counted the slots that the shard owns. A key of another slot is counted at that slot's owner */
-    private void scan(ShardScan scan, BitSet slots, BitSet counted, BatchExecutor batches, BatchExecutor.Work work)
+    private void scanShard(String shard, BitSet slots, BitSet counted, BatchExecutor batches, BatchExecutor.Work work)
             throws InterruptedException {
+        ShardScan scan = new ShardScan(side, shard, database, filter.scanPattern());
         int[] found = new int[KeySlot.COUNT];
         RecentKeys recent = null;
         for (List<byte[]> keys = scan.next(); keys != null; keys = scan.next()) {
             if (recent == null || scan.isFirstPage()) {
                 if (recent != null) {
-                    hasRepeated = true;
+                    hasRepeated = true; // the scan has restarted, as after a failover
                 }
                 Arrays.fill(found, 0);
                 recent = new RecentKeys();

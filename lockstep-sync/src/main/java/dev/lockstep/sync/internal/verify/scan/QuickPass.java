@@ -121,8 +121,10 @@ public final class QuickPass {
         }
         QuickReader.execute(fromSource, fromTarget);
 
-        candidates.forEach((type, ofType) -> skipperOf(type).record(ofType.size(), (int)
-                ofType.stream().filter(Key::isEqual).count()));
+        candidates.forEach((type, ofType) -> {
+            int equal = (int) ofType.stream().filter(Key::isEqual).count();
+            skipperOf(type).record(ofType.size(), equal);
+        });
     }
 
     /** Selects the keys whose values are worth reading, within the budget of reply bytes. */

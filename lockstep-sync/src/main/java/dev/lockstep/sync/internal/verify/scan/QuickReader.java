@@ -150,8 +150,6 @@ final class QuickReader implements AutoCloseable {
 
     /** What is known of one key. Each {@code request} method queues commands, whose results are there after {@link #execute}. */
     final class Read {
-        private static final long NO_SUCH_KEY = -2;
-
         private final byte[] key;
         private final Server server;
 
@@ -160,7 +158,7 @@ final class QuickReader implements AutoCloseable {
         private long memoryUsage;
 
         /** The reply to PEXPIRETIME or PTTL. An error reply leaves it unchanged. */
-        private long expiryReply = NO_SUCH_KEY;
+        private long expiryReply = Expiry.NO_SUCH_KEY;
         /** Null unless PTTL was used. */
         private @Nullable TtlReads ttlReads;
         /** The whole string or dump, or its hash if it is long; null if it is unknown. */
@@ -172,7 +170,7 @@ final class QuickReader implements AutoCloseable {
         }
 
         void requestType() {
-            server.queued.add(ReadCommand.of((text, depth, index) -> type = ReadConnection.text(text), "TYPE", key));
+            server.queued.add(ReadCommand.of((text, _, _) -> type = ReadConnection.text(text), "TYPE", key));
         }
 
         /**
@@ -194,7 +192,7 @@ final class QuickReader implements AutoCloseable {
 
         /** Requests a string that is shorter than {@code maxBytes}. */
         void requestString(int maxBytes) {
-            ReplyHandler handler = (bytes, depth, index) -> {
+            ReplyHandler handler = (bytes, _, _) -> {
                 // An empty reply may mean a missing key, and a full one may be only the beginning.
                 if (bytes != null && bytes.hasRemaining() && bytes.remaining() < maxBytes) {
                     setFingerprint(bytes);
@@ -211,7 +209,7 @@ final class QuickReader implements AutoCloseable {
         }
 
         void requestDump() {
-            ReplyHandler handler = (bytes, depth, index) -> {
+            ReplyHandler handler = (bytes, _, _) -> {
                 ByteBuffer body = OpaqueContentReader.withoutFooter(bytes);
                 if (body != null) {
                     setFingerprint(body);
@@ -247,7 +245,7 @@ final class QuickReader implements AutoCloseable {
 
         /** Null if it is unknown. */
         private @Nullable Expiry expiry() {
-            if (expiryReply == NO_SUCH_KEY) {
+            if (expiryReply == Expiry.NO_SUCH_KEY) {
                 return null;
             }
             return ttlReads == null ? Expiry.at(expiryReply) : ttlReads.toExpiry(expiryReply);

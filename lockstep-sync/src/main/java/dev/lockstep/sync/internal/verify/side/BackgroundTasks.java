@@ -23,12 +23,13 @@ public final class BackgroundTasks {
         }
     }
 
-    /** What the waiting thread does at the beginning, and several times a second. */
-    public interface Tick {
+    /** Work without a result. */
+    public interface Task {
         void run() throws InterruptedException;
     }
 
-    public static <T> T join(Future<T> work, Tick onTick) throws InterruptedException {
+    /** @param onTick runs on the waiting thread: at the beginning, and several times a second */
+    public static <T> T join(Future<T> work, Task onTick) throws InterruptedException {
         while (true) {
             onTick.run();
             try {

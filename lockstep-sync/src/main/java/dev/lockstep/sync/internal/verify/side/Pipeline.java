@@ -42,7 +42,7 @@ public final class Pipeline {
             }
             sending.removeIf(pipeline -> !pipeline.hasMoreToSend());
             for (Pipeline pipeline : sending) {
-                pipeline.sent.get(pipeline.sent.size() - 1).awaitAtMost(ReadAhead.PAGE_MILLIS);
+                pipeline.sent.getLast().awaitAtMost(ReadAhead.PAGE_MILLIS);
             }
         }
         for (Pipeline pipeline : pipelines) {

@@ -63,7 +63,7 @@ public final class ReadCommand {
      * separates it from the next command.
      */
     public static ReadCommand asking() {
-        ReadCommand asking = of((text, depth, index) -> {}, "ASKING");
+        ReadCommand asking = of(StreamedReply.ReplyHandler.IGNORE_TEXT, "ASKING");
         asking.expectedBytes = 0;
         return asking;
     }

@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.transfer.server.Primaries;
 import dev.lockstep.sync.internal.transfer.server.RoundTripTime;
 import dev.lockstep.sync.internal.transfer.server.ServerLink;
 import dev.lockstep.sync.internal.transfer.server.ServerLinkOpener;
+import dev.lockstep.sync.internal.verify.side.StreamedReply.ReplyHandler;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
@@ -22,6 +23,7 @@ import io.netty.channel.EventLoopGroup;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Queue;
@@ -48,9 +50,7 @@ public final class ReadConnection implements Primaries.Connection {
     private static final int TYPICAL_COMMAND_BYTES = 64;
 
     private final NodeAddress address;
-    /** The underlying Netty connection, used in raw mode. */
     private final ServerLink link;
-
     private final ReplyDispatcher replies;
     private final Duration replyTimeout;
     private final LongSupplier nanoClock;
@@ -121,7 +121,7 @@ public final class ReadConnection implements Primaries.Connection {
     }
 
     private void select(int database) throws InterruptedException {
-        ReadCommand select = ReadCommand.of((text, depth, index) -> {}, "SELECT", database);
+        ReadCommand select = ReadCommand.of(ReplyHandler.IGNORE_TEXT, "SELECT", database);
         execute(List.of(select));
         if (select.refusal() != null) {
             close();
@@ -131,56 +131,56 @@ public final class ReadConnection implements Primaries.Connection {
 
     private void identify() throws InterruptedException {
         StringBuilder info = new StringBuilder();
-        // In the order of the COMMAND INFO arguments below: PEXPIRETIME, HPEXPIRETIME, FUNCTION.
-        boolean[] supportsCommand = new boolean[3];
-        ReadCommand server = ReadCommand.of((bytes, depth, index) -> info.append(text(bytes)), "INFO", "server");
-        ReadCommand commands = ReadCommand.of(
-                new StreamedReply.ReplyHandler() {
-                    @Override
-                    public void onText(@Nullable ByteBuffer bytes, int depth, int index) {}
-
-                    @Override
-                    public void number(long number, int depth, int index) {}
-
-                    @Override
-                    public void onArrayEnd(int depth, int index) {
-                        if (depth == 1) {
-                            supportsCommand[index] = true; // a known command yields an array, an unknown command a null
-                        }
-                    }
-                },
-                "COMMAND",
-                "INFO",
-                "PEXPIRETIME",
-                "HPEXPIRETIME",
-                "FUNCTION");
+        ReadCommand server = ReadCommand.of((bytes, _, _) -> info.append(text(bytes)), "INFO", "server");
+        KnownCommands known = new KnownCommands();
+        ReadCommand commands = ReadCommand.of(known, "COMMAND", "INFO", "PEXPIRETIME", "HPEXPIRETIME", "FUNCTION");
         execute(List.of(server, commands));
-        for (ReadCommand command : List.of(server, commands)) {
-            if (command.refusal() != null) {
-                close();
-                String reason = address + " rejected " + command.commandName() + ": " + command.refusal();
-                throw ErrorCode.of(command.refusal())
-                                == ErrorCode.NOPERM // waiting does not help, and writes may be paused
-                        ? new SyncException(
-                                reason
-                                        + ". Grant the permissions listed for the user 'reader' in docs/reference/permissions.md")
-                        : new RedisException(reason);
-            }
-        }
+        requireAccepted(server);
+        requireAccepted(commands);
         InfoText fields = new InfoText(info.toString());
         // NO-TOUCH keeps these reads from affecting eviction, but crashes some server versions.
         if (NoTouch.isSafe(fields)) {
-            execute(List.of(ReadCommand.ifAllowed((text, depth, index) -> {}, "CLIENT", "NO-TOUCH", "ON")));
+            execute(List.of(ReadCommand.ifAllowed(ReplyHandler.IGNORE_TEXT, "CLIENT", "NO-TOUCH", "ON")));
         }
         runId = Objects.requireNonNullElse(fields.field("run_id"), "");
         ServerVersion version = ServerVersion.asRedis(fields);
-        // Stream counters exist since 7.0, and a group's entries-read is replicated since 7.2.
         traits = new ServerTraits(
-                supportsCommand[0],
-                supportsCommand[1],
-                version.atLeast(7, 0),
-                version.atLeast(7, 2),
-                supportsCommand[2]);
+                /* absoluteExpiry= */ known.indexes.get(0),
+                /* fieldExpiry= */ known.indexes.get(1),
+                /* streamCounters= */ version.atLeast(7, 0),
+                /* readCounts= */ version.atLeast(7, 2),
+                /* functions= */ known.indexes.get(2));
+    }
+
+    /** Handles the reply to COMMAND INFO, which has an array for each known command, and a null for each other. */
+    private static final class KnownCommands implements ReplyHandler {
+        final BitSet indexes = new BitSet();
+
+        @Override
+        public void onText(@Nullable ByteBuffer bytes, int depth, int index) {}
+
+        @Override
+        public void number(long number, int depth, int index) {}
+
+        @Override
+        public void onArrayEnd(int depth, int index) {
+            if (depth == 1) {
+                indexes.set(index);
+            }
+        }
+    }
+
+    private void requireAccepted(ReadCommand command) {
+        String refusal = command.refusal();
+        if (refusal != null) {
+            close();
+            String reason = address + " rejected " + command.commandName() + ": " + refusal;
+            String advice = ". Grant the permissions listed for the user 'reader' in docs/reference/permissions.md";
+            // Waiting does not help against NOPERM, and writes may be paused.
+            throw ErrorCode.of(refusal) == ErrorCode.NOPERM
+                    ? new SyncException(reason + advice)
+                    : new RedisException(reason);
+        }
     }
 
     public static String text(@Nullable ByteBuffer bytes) {

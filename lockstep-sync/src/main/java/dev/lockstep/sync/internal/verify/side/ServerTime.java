@@ -15,7 +15,7 @@ public final class ServerTime {
 
     /** Adds TIME as the first and the last of these commands. */
     public void surround(List<ReadCommand> commands) {
-        commands.add(0, before.command);
+        commands.addFirst(before.command);
         commands.add(after.command);
     }
 

@@ -4,6 +4,8 @@ import dev.lockstep.format.internal.key.KeyText;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.transfer.server.CommandStats;
 import dev.lockstep.sync.internal.transfer.server.Reply;
+import dev.lockstep.sync.internal.verify.side.StreamedReply.ReplyHandler;
+import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.KeySlot;
@@ -16,6 +18,7 @@ import java.util.BitSet;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -47,7 +50,7 @@ public final class SideInspector {
     /** How often the primaries have run each of these commands, whose names are in lower case. */
     public Map<String, Long> callCounts(Set<String> commands) throws InterruptedException {
         Map<String, Long> calls = new TreeMap<>();
-        for (String text : queryAll("INFO", "commandstats")) {
+        for (String text : queryText("INFO", "commandstats").values()) {
             CommandStats.calls(text).forEach((name, count) -> calls.merge(name, count, Long::sum));
         }
         calls.keySet().retainAll(commands);
@@ -57,7 +60,7 @@ public final class SideInspector {
     public Set<String> runIds() throws InterruptedException {
         Set<String> ids = new HashSet<>();
         for (String shard : side.shards()) {
-            ids.add(query(shard, List::of).runId());
+            ids.add(primary(shard).runId());
         }
         ids.remove("");
         return ids;
@@ -71,12 +74,14 @@ public final class SideInspector {
         if (side.hasDatabase(database) || side.shards().isEmpty()) {
             return;
         }
-        ReadCommand[] select = new ReadCommand[1];
-        query(side.shards().getFirst(), () -> {
-            select[0] = ReadCommand.ifAllowed((text, depth, index) -> {}, "SELECT", database);
-            return List.of(select[0], ReadCommand.ifAllowed((text, depth, index) -> {}, "SELECT", 0));
+        String shard = side.shards().getFirst();
+        boolean exists = withRetries(() -> {
+            ReadCommand select = ReadCommand.ifAllowed(ReplyHandler.IGNORE_TEXT, "SELECT", database);
+            ReadCommand selectBack = ReadCommand.ifAllowed(ReplyHandler.IGNORE_TEXT, "SELECT", 0);
+            side.primary(shard, 0).execute(List.of(select, selectBack));
+            return select.refusal() == null;
         });
-        if (select[0].refusal() == null) {
+        if (exists) {
             side.addDatabase(database);
         }
     }
@@ -85,14 +90,14 @@ public final class SideInspector {
     public boolean haveStreamCounters() throws InterruptedException {
         boolean all = true;
         for (String shard : side.shards()) {
-            all &= query(shard, List::of).traits().streamCounters();
+            all &= primary(shard).traits().streamCounters();
         }
         return all;
     }
 
     /** A section of INFO, from each primary. */
     public List<InfoText> info(String section) throws InterruptedException {
-        return queryAll("INFO", section).stream().map(InfoText::new).toList();
+        return queryText("INFO", section).values().stream().map(InfoText::new).toList();
     }
 
     /** A value that differs after any write; null if a primary does not report its writes. */
@@ -112,32 +117,24 @@ public final class SideInspector {
     /** The reply to HGETALL of a small hash in database 0; empty while the server redirects or loads, and null if it refuses. */
     public @Nullable Reply hash(String key) throws InterruptedException {
         byte[] name = key.getBytes(StandardCharsets.UTF_8);
-        Retries retries = new Retries(side);
-        while (true) {
-            List<Reply> fields = new ArrayList<>();
-            ReadCommand command = ReadCommand.of(
-                    (bytes, depth, index) ->
-                            fields.add(bytes == null ? Reply.Nil.NIL : new Reply.Bulk(ReadConnection.copy(bytes))),
-                    "HGETALL",
-                    name);
-            try {
-                side.connection(side.route(name), 0).execute(List.of(command));
-                String refusal = command.refusal();
-                return refusal == null || ErrorCode.of(refusal).isTransientForReads() ? new Reply.Many(fields) : null;
-            } catch (RedisException e) {
-                retries.backOffOrThrow(String.valueOf(e.getMessage()));
-            }
-        }
+        return withRetries(() -> readHash(name)).orElse(null);
+    }
+
+    private Optional<Reply> readHash(byte[] name) throws InterruptedException {
+        List<Reply> fields = new ArrayList<>();
+        ReplyHandler handler =
+                (bytes, _, _) -> fields.add(bytes == null ? Reply.Nil.NIL : new Reply.Bulk(ReadConnection.copy(bytes)));
+        ReadCommand command = ReadCommand.of(handler, "HGETALL", name);
+        side.connection(side.route(name), 0).execute(List.of(command));
+        String refusal = command.refusal();
+        boolean isRefused = refusal != null && !ErrorCode.of(refusal).isTransientForReads();
+        return isRefused ? Optional.empty() : Optional.of(new Reply.Many(fields));
     }
 
     public SlotOwners slotOwners() throws InterruptedException {
-        if (!side.isCluster()) {
-            return SlotOwners.ofUnsharded(side.shards());
-        }
-        Map<String, String> nodesByShard = new TreeMap<>();
-        queryAll(any -> true, Text::new, "CLUSTER", "NODES")
-                .forEach((shard, reply) -> nodesByShard.put(shard, reply.text));
-        return SlotOwners.parse(nodesByShard);
+        return side.isCluster()
+                ? SlotOwners.parse(queryText("CLUSTER", "NODES"))
+                : SlotOwners.ofUnsharded(side.shards());
     }
 
     /** The shards that own or import any of these slots. The primaries are queried, since the cached topology may lag. */
@@ -183,10 +180,11 @@ public final class SideInspector {
         }
     }
 
-    private List<String> queryAll(String... command) throws InterruptedException {
-        return queryAll(any -> true, Text::new, command).values().stream()
-                .map(answer -> answer.text)
-                .toList();
+    /** Each primary's reply, by shard. */
+    private Map<String, String> queryText(String... command) throws InterruptedException {
+        Map<String, String> texts = new TreeMap<>();
+        queryAll(_ -> true, Text::new, command).forEach((shard, reply) -> texts.put(shard, reply.text));
+        return texts;
     }
 
     /**
@@ -194,57 +192,54 @@ public final class SideInspector {
      *
      * @param isSupported whether a server has the command; if not, its handler receives nothing
      */
-    private <T extends StreamedReply.ReplyHandler> Map<String, T> queryAll(
+    private <T extends ReplyHandler> Map<String, T> queryAll(
             Predicate<ServerTraits> isSupported, Supplier<T> newHandler, String... args) throws InterruptedException {
-        Retries retries = new Retries(side);
-        while (true) {
-            try {
-                Map<String, T> answers = new TreeMap<>();
-                List<PendingQuery> queries = new ArrayList<>();
-                for (String shard : side.shards()) {
-                    ReadConnection node = side.primary(shard, 0);
-                    T ofShard = newHandler.get();
-                    answers.put(shard, ofShard);
-                    if (isSupported.test(node.traits())) {
-                        ReadCommand command = ReadCommand.of(ofShard, (Object[]) args);
-                        queries.add(new PendingQuery(node, command, node.send(List.of(command))));
-                    }
-                }
-                for (PendingQuery query : queries) {
-                    query.sent().await();
-                    if (query.command().refusal() != null) {
-                        throw new SyncException("Cannot read the " + side + ": "
-                                + query.node().address() + " rejected " + String.join(" ", args) + " ("
-                                + query.command().refusal() + ")");
-                    }
-                }
-                return answers;
-            } catch (RedisException e) {
-                retries.backOffOrThrow(String.valueOf(e.getMessage()));
-            }
-        }
-    }
-
-    private record PendingQuery(ReadConnection node, ReadCommand command, ReadConnection.PendingBatch sent) {}
-
-    /**
-     * Runs commands on a shard's primary, with retries, and returns the connection. With no commands it only connects. Error replies are
-     * left to the caller.
-     */
-    private ReadConnection query(String shard, Supplier<List<ReadCommand>> commands) throws InterruptedException {
-        Retries retries = new Retries(side);
-        while (true) {
-            try {
+        return withRetries(() -> {
+            Map<String, T> answers = new TreeMap<>();
+            List<PendingQuery> queries = new ArrayList<>();
+            for (String shard : side.shards()) {
                 ReadConnection node = side.primary(shard, 0);
-                node.execute(commands.get());
-                return node;
+                T ofShard = newHandler.get();
+                answers.put(shard, ofShard);
+                if (isSupported.test(node.traits())) {
+                    ReadCommand command = ReadCommand.of(ofShard, (Object[]) args);
+                    queries.add(new PendingQuery(node.address(), command, node.send(List.of(command))));
+                }
+            }
+            for (PendingQuery query : queries) {
+                query.sent.await();
+                if (query.command.refusal() != null) {
+                    throw new SyncException("Cannot read the " + side + ": " + query.address + " rejected "
+                            + String.join(" ", args) + " (" + query.command.refusal() + ")");
+                }
+            }
+            return answers;
+        });
+    }
+
+    private record PendingQuery(NodeAddress address, ReadCommand command, ReadConnection.PendingBatch sent) {}
+
+    private ReadConnection primary(String shard) throws InterruptedException {
+        return withRetries(() -> side.primary(shard, 0));
+    }
+
+    private interface Attempt<T> {
+        T run() throws InterruptedException;
+    }
+
+    /** Repeats an attempt while a server cannot be reached, until the deployment's timeout. */
+    private <T> T withRetries(Attempt<T> attempt) throws InterruptedException {
+        Retries retries = new Retries(side);
+        while (true) {
+            try {
+                return attempt.run();
             } catch (RedisException e) {
                 retries.backOffOrThrow(String.valueOf(e.getMessage()));
             }
         }
     }
 
-    private static final class Text implements StreamedReply.ReplyHandler {
+    private static final class Text implements ReplyHandler {
         private String text = "";
 
         @Override
@@ -254,7 +249,7 @@ public final class SideInspector {
     }
 
     /** Parses the reply to FUNCTION LIST WITHCODE. At nesting depth 2, each library has alternating field names and values. */
-    private static final class Libraries implements StreamedReply.ReplyHandler {
+    private static final class Libraries implements ReplyHandler {
         private final Map<String, String> code = new TreeMap<>();
         private String field = "";
         private String name = "";
@@ -274,7 +269,7 @@ public final class SideInspector {
                 case "library_name" -> name = text;
                 case "engine" -> engine = text;
                 case "library_code" -> code.put(name, engine + "\n" + text);
-                default -> field = "";
+                default -> {}
             }
         }
     }

@@ -16,6 +16,9 @@ public final class StreamedReply {
 
     /** Takes the pieces of a reply, on the thread that reads the connection. */
     public interface ReplyHandler {
+        /** For a command of which only a refusal matters, and whose reply is a text. */
+        ReplyHandler IGNORE_TEXT = (_, _, _) -> {};
+
         /**
          * @param bytes valid only during the call; null for a null reply
          * @param depth 0 outside any array, 1 within an array, 2 within a nested one
