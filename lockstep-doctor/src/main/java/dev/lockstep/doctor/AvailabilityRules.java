@@ -120,7 +120,8 @@ final class AvailabilityRules {
     private static void replicaDown(ObservedFacts facts, Reporter reporter) {
         for (ShardServers shard : facts.shards()) {
             for (Server replica : shard.replicas()) {
-                if (!replica.isReachable() && facts.asHiddenReplica(shard, replica).isEmpty()) {
+                if (!replica.isReachable()
+                        && facts.asHiddenReplica(shard, replica).isEmpty()) {
                     replicaDown(facts, shard, replica, reporter);
                 }
             }

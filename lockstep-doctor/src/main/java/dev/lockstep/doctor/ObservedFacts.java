@@ -97,8 +97,8 @@ record ObservedFacts(
     Stream<QueryStatus> queryStatusesOfRunning() {
         return Stream.concat(
                 servers()
-                        .filter(server -> server.isReachable()
-                                || !server.queryStatus().hasAllFailed())
+                        .filter(server ->
+                                server.isReachable() || !server.queryStatus().hasAllFailed())
                         .map(Server::queryStatus),
                 sentinels.stream()
                         .filter(sentinel -> sentinel.view().reachable()

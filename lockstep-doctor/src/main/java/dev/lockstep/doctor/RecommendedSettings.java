@@ -60,9 +60,7 @@ record RecommendedSettings(ShardServers shard) {
     /** The CONFIG SET commands for the servers that differ from the recommended value; empty if none does. */
     FixText fixFor(String name) {
         FixText lines = commands(
-                shard.all().filter(server -> server.settings().has(name)),
-                name,
-                server -> valueFor(name, server));
+                shard.all().filter(server -> server.settings().has(name)), name, server -> valueFor(name, server));
         Message caveat = CAVEAT_BY_SETTING.get(name);
         return caveat == null ? lines : FixText.ofOptIn(caveat, lines);
     }

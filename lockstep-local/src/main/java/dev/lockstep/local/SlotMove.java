@@ -136,8 +136,7 @@ public final class SlotMove {
     private void announceNewSource() {
         Map<LocalServer, List<ClusterNode>> views = cluster.views();
         Map<Integer, LocalServer> owners = cluster.owners(views);
-        BitSet importing =
-                Cluster.ownEntry(to, views).map(ClusterNode::moving).orElseGet(BitSet::new);
+        BitSet importing = Cluster.ownEntry(to, views).map(ClusterNode::moving).orElseGet(BitSet::new);
         for (int slot : slots) {
             if (importing.get(slot) && from.equals(owners.get(slot))) {
                 // The target refuses a new primary until it learns of the promotion over the cluster bus.
@@ -198,7 +197,8 @@ public final class SlotMove {
             try {
                 source = new SlotPeer(SlotMove.this, from);
                 for (LocalServer node : views.keySet()) {
-                    Optional<ClusterNode> primary = Cluster.ownEntry(node, views).filter(ClusterNode::isPrimary);
+                    Optional<ClusterNode> primary =
+                            Cluster.ownEntry(node, views).filter(ClusterNode::isPrimary);
                     if (!node.equals(from) && !node.equals(to) && primary.isPresent()) {
                         others.add(new SlotPeer(SlotMove.this, node));
                     }

@@ -111,9 +111,8 @@ record LoginCheck(Deployment deployment, ServerDialer dialer, EventLoop loop, bo
 
     private static @Nullable String expiryWarning(NodeAddress server, SSLSession tls) {
         Certificate[] own = tls.getLocalCertificates();
-        String warning = own == null
-                ? null
-                : CertificateExpiry.warning("The client certificate (certFile in the URI)", own[0]);
+        String warning =
+                own == null ? null : CertificateExpiry.warning("The client certificate (certFile in the URI)", own[0]);
         try {
             return warning != null
                     ? warning

@@ -205,8 +205,11 @@ class LoadTargetIT {
         assumeTrue(Releases.knows(target, "FUNCTION"));
         byte[] incompressible = new byte[3 << 20];
         new Random(1).nextBytes(incompressible);
-        server.command("FUNCTION", "LOAD", "#!lua name=large\nredis.register_function('f', function() return 1 end) -- "
-                + Base64.getEncoder().encodeToString(incompressible));
+        server.command(
+                "FUNCTION",
+                "LOAD",
+                "#!lua name=large\nredis.register_function('f', function() return 1 end) -- "
+                        + Base64.getEncoder().encodeToString(incompressible));
         Load load = load(target, saved());
         server.command("FUNCTION", "FLUSH");
 

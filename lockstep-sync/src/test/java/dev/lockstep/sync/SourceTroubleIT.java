@@ -78,8 +78,12 @@ class SourceTroubleIT {
         new Random(1).nextBytes(incompressible);
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
-            source.primary().command("FUNCTION", "LOAD", "#!lua name=large\nredis.register_function('f', function() return 1 end) -- "
-                + Base64.getEncoder().encodeToString(incompressible));
+            source.primary()
+                    .command(
+                            "FUNCTION",
+                            "LOAD",
+                            "#!lua name=large\nredis.register_function('f', function() return 1 end) -- "
+                                    + Base64.getEncoder().encodeToString(incompressible));
             try (Sync _ = start(source, target)) {
                 assertThat(target.primary().command("FCALL", "f", "0")).isEqualTo(1L);
             }

@@ -57,10 +57,8 @@ final class CommandDowngrade {
         if (!supportsFieldExpiry) {
             return List.of();
         }
-        CommandBuilder expiry = new CommandBuilder("HPEXPIREAT")
-                .add(args, 1)
-                .add(args, 3)
-                .addRange(args, fieldsIndex, fieldsIndex + 2);
+        CommandBuilder expiry =
+                new CommandBuilder("HPEXPIREAT").add(args, 1).add(args, 3).addRange(args, fieldsIndex, fieldsIndex + 2);
         for (int field = fieldsIndex + 2; field < args.argCount(); field += 2) {
             expiry.add(args, field);
         }

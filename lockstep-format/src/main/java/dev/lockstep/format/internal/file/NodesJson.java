@@ -48,7 +48,8 @@ final class NodesJson {
     private static List<String> describeMissingShards(
             Path nodesFile, List<Primary> primaries, List<ServerFiles> servers) {
         List<Primary> missing = primaries.stream()
-                .filter(node -> !node.slotCount().equals("0") && servers.stream().noneMatch(node::owns))
+                .filter(node ->
+                        !node.slotCount().equals("0") && servers.stream().noneMatch(node::owns))
                 .toList();
         // A file whose name has no node ID may be the renamed snapshot of a missing shard.
         long renamedFiles = servers.stream()

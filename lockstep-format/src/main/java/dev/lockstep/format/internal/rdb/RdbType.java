@@ -177,7 +177,8 @@ public enum RdbType {
 
     /** Whether it is a hash or a set whose elements may have expiry times. */
     boolean hasElementExpiry() {
-        return (family == Family.HASH || family == Family.SET) && !losableParts().isEmpty();
+        return (family == Family.HASH || family == Family.SET)
+                && !losableParts().isEmpty();
     }
 
     /** Whether a value in this encoding may contain listpacks. */

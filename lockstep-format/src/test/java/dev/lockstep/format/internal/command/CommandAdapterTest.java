@@ -160,8 +160,8 @@ class CommandAdapterTest {
     void theCopiedSideOfAMoveOfSeveralElementsIsReadAgain() {
         KeySelection selection = KeySelection.parse("databases=all exclude=x*");
         assertThat(List.of("ZMOVE a x BYSCORE 0 1", "LMOVEM x a LEFT LEFT", "ZMOVE a b BYSCORE 0 1"))
-                .extracting(command ->
-                        CommandFilter.filter(words(command), 0, selection) instanceof CommandFilter.Recopy)
+                .extracting(
+                        command -> CommandFilter.filter(words(command), 0, selection) instanceof CommandFilter.Recopy)
                 .containsExactly(true, true, false);
     }
 }

@@ -41,8 +41,10 @@ class AlarmDispatcherTest {
         assertThat(Alarm.forChanges("x", List.of(), first, List.of(), Severity.WARN, 0))
                 .extracting(Alarm::status)
                 .containsExactly("firing");
-        assertThat(Alarm.forChanges("x", List.of(), first, List.of(), Severity.ERROR, 0)).isEmpty();
-        assertThat(Alarm.forChanges("x", first, later, List.of(), Severity.WARN, 0)).isEmpty();
+        assertThat(Alarm.forChanges("x", List.of(), first, List.of(), Severity.ERROR, 0))
+                .isEmpty();
+        assertThat(Alarm.forChanges("x", first, later, List.of(), Severity.WARN, 0))
+                .isEmpty();
         assertThat(later.get(0).since()).isEqualTo(first.get(0).since());
         List<Issue> mended = rules.evaluate(behind(0), later, 61_000);
         assertThat(Alarm.forChanges("x", later, mended, List.of(), Severity.WARN, 0))
@@ -88,8 +90,8 @@ class AlarmDispatcherTest {
             Finding.Text text = new Finding.Text(Message.verbatim("a:1"), Message.verbatim("down"), Message.EMPTY, fix);
             List<Issue> after =
                     List.of(Issue.of(Finding.of("no-primary", Severity.ERROR, "main", "a:1", text), Instant.EPOCH));
-            alarmCounts.add(
-                    Alarm.forChanges("x", before, after, List.of(), Severity.WARN, 0).size());
+            alarmCounts.add(Alarm.forChanges("x", before, after, List.of(), Severity.WARN, 0)
+                    .size());
             before = Alarm.nextBaseline(before, after);
         }
         assertThat(alarmCounts).containsExactly(1, 0, 1, 0, 0, 0, 0, 0);

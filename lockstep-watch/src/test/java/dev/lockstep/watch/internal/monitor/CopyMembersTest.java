@@ -5,14 +5,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.watch.Access;
-import dev.lockstep.watch.CopyState.Comparison;
 import dev.lockstep.watch.CopyState;
+import dev.lockstep.watch.CopyState.Comparison;
 import dev.lockstep.watch.StatusServer;
 import dev.lockstep.watch.internal.io.HttpReply;
 import dev.lockstep.watch.internal.model.Issue;
+import dev.lockstep.watch.internal.model.WatchState;
 import dev.lockstep.watch.internal.model.WatchState.CopyView;
 import dev.lockstep.watch.internal.model.WatchState.MemberView;
-import dev.lockstep.watch.internal.model.WatchState;
 import dev.lockstep.watch.internal.web.WatchMeters;
 import java.net.URI;
 import java.time.Clock;

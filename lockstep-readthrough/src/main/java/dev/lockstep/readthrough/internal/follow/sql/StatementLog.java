@@ -72,8 +72,7 @@ public final class StatementLog {
             searchPaths.clear(); // it may change them
         }
         if (executions.size() >= MAX_STATEMENTS) {
-            markIncomplete(
-                    "ran more than " + MAX_STATEMENTS + " different statements, too many for Lockstep to track");
+            markIncomplete("ran more than " + MAX_STATEMENTS + " different statements, too many for Lockstep to track");
             return;
         }
         executions.add(new Execution(

@@ -112,7 +112,8 @@ class ReadStateTest {
                         .nextStep())
                 .as("another history")
                 .isEqualTo(Step.LOAD_UNCACHED);
-        assertThat(ReadState.start(GateState.INITIAL, 5, 105, "x", GenerationPolicy.LONG_LIVED).nextStep())
+        assertThat(ReadState.start(GateState.INITIAL, 5, 105, "x", GenerationPolicy.LONG_LIVED)
+                        .nextStep())
                 .as("a closed gate")
                 .isEqualTo(Step.LOAD_UNCACHED);
     }

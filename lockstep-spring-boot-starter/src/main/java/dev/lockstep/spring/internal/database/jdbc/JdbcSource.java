@@ -48,6 +48,7 @@ public final class JdbcSource implements ValueSource {
 
     /** The DataSources that may lead to this database, including routers (routing DataSources). */
     public final DataSourceRoutes routes;
+
     public final OpenConnections openConnections = new OpenConnections();
 
     public final boolean defaultAutocommit;

@@ -3,7 +3,6 @@ package dev.lockstep.spring.internal.database.group;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatRuntimeException;
 
-import dev.lockstep.spring.internal.database.LockstepDatabaseProperties.Level;
 import java.util.Iterator;
 import java.util.List;
 import org.junit.jupiter.api.Test;

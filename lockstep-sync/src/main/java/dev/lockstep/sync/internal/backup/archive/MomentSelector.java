@@ -228,7 +228,8 @@ public final class MomentSelector {
             }
             // Unless the time is ambiguous, prefer an exact moment that is at least as close to it.
             if (matches.size() < 2) {
-                Instant since = matches.isEmpty() ? time : matches.getFirst().moment.time();
+                Instant since =
+                        matches.isEmpty() ? time : matches.getFirst().moment.time();
                 timeline.exactSegments()
                         .filter(segment -> !segment.lastTime().isBefore(since)
                                 && !segment.lastTime().isAfter(time))

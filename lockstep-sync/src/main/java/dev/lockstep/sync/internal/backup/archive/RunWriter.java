@@ -384,7 +384,8 @@ public final class RunWriter implements AutoCloseable {
     public boolean isSnapshotDue(Duration snapshotInterval, Instant now) {
         long streamBytes = offset - files.getFirst().startOffset();
         return Duration.between(startedAt, now).abs().compareTo(snapshotInterval) > 0
-                || streamBytes > Math.max(1L << 30, 3 * files.getFirst().closedEnd().bytes());
+                || streamBytes
+                        > Math.max(1L << 30, 3 * files.getFirst().closedEnd().bytes());
     }
 
     @Override

@@ -112,8 +112,8 @@ public final class CutOverCoordinator implements CutOverTask {
         this.listener = listener;
         this.requester = requester;
         this.progress = listener::step;
-        this.followers = new CutOverFollowers(
-                copy.parts().targetAccess(), copy.parts().options().member, clocks, progress);
+        this.followers =
+                new CutOverFollowers(copy.parts().targetAccess(), copy.parts().options().member, clocks, progress);
         this.comparison = new CutOverComparison(copy, stopMode, proof, progress);
         this.pause = new SourcePause(copy.source(), stopMode == WriteStopMode.PAUSE, clocks::nowNanos, progress);
         this.writeMonitor = new SourceWriteMonitor(copy.source(), clocks::nowNanos, options.minQuietPeriod());

@@ -143,8 +143,9 @@ final class PreflightChecks {
                 .distinct()
                 .sorted()
                 .collect(Collectors.joining(" and "));
-        long usedBytes =
-                servers.stream().mapToLong(server -> server.number("used_memory")).sum();
+        long usedBytes = servers.stream()
+                .mapToLong(server -> server.number("used_memory"))
+                .sum();
         return (servers.size() == 1 ? "1 primary" : servers.size() + " primaries") + " running " + versions + ", with "
                 + Plural.of(countKeys(servers, copied), "key") + " and " + mib(usedBytes) + " of memory in use";
     }

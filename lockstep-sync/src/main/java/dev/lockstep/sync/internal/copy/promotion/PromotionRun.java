@@ -96,8 +96,9 @@ public final class PromotionRun {
         while (true) {
             long attemptNanos = clocks.nowNanos();
             String problem;
-            try (TargetNodes primaries =
-                    newParts(KeySelection.ALL, /* takesOver= */ false).targetAccess().connectWithoutLease()) {
+            try (TargetNodes primaries = newParts(KeySelection.ALL, /* takesOver= */ false)
+                    .targetAccess()
+                    .connectWithoutLease()) {
                 return hasCopy(primaries) ? promote(primaries, firstFailureNanos != null) : resume(primaries);
             } catch (RetryLaterException e) {
                 problem = String.valueOf(e.getMessage());

@@ -112,7 +112,8 @@ final class ShardFullCopy implements AutoCloseable {
                     "Internal error: the snapshot was discarded before it was copied to the target");
         }
         // Delete the partly built large values of an earlier attempt.
-        parts.newValueWriter(session.primaries()).removeLeftovers(session.slots().get()::get);
+        parts.newValueWriter(session.primaries())
+                .removeLeftovers(session.slots().get()::get);
         SnapshotCopier copier = new SnapshotCopier(
                 snapshot,
                 session.primaries(),

@@ -297,7 +297,8 @@ final class SlotTakeover {
                 if (decision == MovedSlotDecision.TAKE_OVER && (takesAll || isReached.test(slot))) {
                     gained.set(slot);
                     SourceNodes.SlotsAtPosition former = views.holderViews().get(holder);
-                    String formerPrimaryId = former == null ? "" : former.slots().id();
+                    String formerPrimaryId =
+                            former == null ? "" : former.slots().id();
                     long offset = ownPosition().offset();
                     coverage.handoffs().put(slot, new SlotCoverage.Handoff(formerPrimaryId, offset));
                     mayHaveGrace |= holder != SlotCoverage.NO_HOLDER && coverage.delaysExpiry(holder);

@@ -39,6 +39,7 @@ public final class AbandonmentWatcher implements AutoCloseable {
         final NodeAddress followed;
         /** Declares the followed server abandoned if the former primary gets client writes, and remembers whether it was flushed since. */
         final AbandonmentPolicy policy = new AbandonmentPolicy();
+
         final WriteProbe followedProbe = new WriteProbe(connections, /* runId= */ null);
         /** For the former primary, which the source URI names. */
         final WriteProbe uriProbe;

@@ -358,9 +358,8 @@ public final class TargetLease implements WriteLease {
      */
     void release(ServerConnection node) throws RetryLaterException, InterruptedException {
         if (owner.equals(node.get(leaseKey))) {
-            boolean unused = epoch % TargetIdentity.EPOCHS_PER_DATA_ID == 1
-                    && options.member.isOnly()
-                    && !hasRecordedCopy(node);
+            boolean unused =
+                    epoch % TargetIdentity.EPOCHS_PER_DATA_ID == 1 && options.member.isOnly() && !hasRecordedCopy(node);
             node.call(unused ? RespCommand.of("DEL", leaseKey, epochKey) : RespCommand.of("DEL", leaseKey));
         }
     }

@@ -74,7 +74,8 @@ public final class ReplicaWait {
             for (TargetNode primary : primaries) {
                 int replicas = replicasOf(primary).size();
                 RespCommand command = RespCommand.of("WAIT", Integer.toString(replicas), WAIT_MILLIS);
-                pendingWaits.add(new PendingWait(primary, replicas, primary.link().call(command)));
+                pendingWaits.add(
+                        new PendingWait(primary, replicas, primary.link().call(command)));
             }
         }
     }
@@ -201,7 +202,8 @@ public final class ReplicaWait {
 
     private void awaitReplies() throws RetryLaterException, InterruptedException {
         try {
-            CompletableFuture.allOf(pendingWaits.stream().map(PendingWait::reply).toArray(CompletableFuture<?>[]::new))
+            CompletableFuture.allOf(
+                            pendingWaits.stream().map(PendingWait::reply).toArray(CompletableFuture<?>[]::new))
                     .exceptionally(lost -> null)
                     .get(access.timeout().toNanos(), TimeUnit.NANOSECONDS);
         } catch (ExecutionException | TimeoutException e) {
