@@ -66,6 +66,7 @@ public record BackupState(
                         reason,
                         "sync.source.address-moved",
                         "sync.source.two-primaries",
+                        "sync.stale.closed",
                         "sync.stale.replaced",
                         "sync.stale.sync-stopped",
                         "sync.stale.sync-stopped-with",

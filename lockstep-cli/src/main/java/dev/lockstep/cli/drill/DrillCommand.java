@@ -135,8 +135,8 @@ public final class DrillCommand implements Callable<Integer> {
     private Callable<DrillOutput> planDrill(DrillProgress progress) {
         return switch (options.workload()) {
             case CLIENT -> {
-                Drill<DrillResult> drill =
-                        Drill.of(options.clientSettings(/* isCampaign= */ false)).listener(progress);
+                Drill<DrillResult> drill = Drill.of(options.clientSettings(/* isCampaign= */ false))
+                        .listener(progress);
                 yield () -> writeReport(drill.run());
             }
             case SYNC -> {

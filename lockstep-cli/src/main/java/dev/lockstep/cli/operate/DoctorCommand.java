@@ -68,7 +68,8 @@ public final class DoctorCommand implements Callable<Integer> {
 
     @Option(
             names = "--fix-script",
-            description = "Print the fixes as a shell script. Risky commands run only if you enable them in the script.")
+            description =
+                    "Print the fixes as a shell script. Risky commands run only if you enable them in the script.")
     private boolean fixScript;
 
     @Option(

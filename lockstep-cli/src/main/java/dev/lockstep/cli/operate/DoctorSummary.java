@@ -145,7 +145,11 @@ final class DoctorSummary {
             blankLine();
             groupBy(warnings, Finding::code).forEach((code, same) -> {
                 String others = same.size() == 1 ? "" : " (and " + (same.size() - 1) + " more)";
-                paragraph("", "WARN " + code, style(Severity.WARN), ": " + same.getFirst().seen() + others);
+                paragraph(
+                        "",
+                        "WARN " + code,
+                        style(Severity.WARN),
+                        ": " + same.getFirst().seen() + others);
             });
         }
     }

@@ -11,7 +11,8 @@ public final class PreflightSample {
 
     /** @param text what the check saw, and also its advice */
     public static void print(String text, Output output) {
-        new PreflightFacts(1, "a", "b", false, List.of(new PreflightFacts.FindingFacts(Weight.FAILS, text, text, false)))
+        new PreflightFacts(
+                        1, "a", "b", false, List.of(new PreflightFacts.FindingFacts(Weight.FAILS, text, text, false)))
                 .print(output);
     }
 }

@@ -236,8 +236,8 @@ final class CopyCutOver {
             String memberLabel = exits.size() == 1 ? label : label.replaceFirst("^the ", "") + " " + member;
             CopierExit exit = exits.get(member).getNow(null);
             if (exit == null) {
-                mismatches.add(memberLabel + " did not exit within " + Formats.duration(EXIT_TIMEOUT)
-                        + "; last state: " + copiers.get(member).kill());
+                mismatches.add(memberLabel + " did not exit within " + Formats.duration(EXIT_TIMEOUT) + "; last state: "
+                        + copiers.get(member).kill());
             } else if (!expected.test(exit)) {
                 mismatches.add(memberLabel + " exited for an unexpected reason; last output: " + exit.lastOutput());
             }

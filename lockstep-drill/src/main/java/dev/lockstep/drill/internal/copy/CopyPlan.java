@@ -287,8 +287,8 @@ record CopyPlan(
     Kind sourceAfter(PlannedFault exchange) {
         List<PlannedFault> later = faults.subList(faults.indexOf(exchange) + 1, faults.size());
         List<Kind> possible = KINDS.stream()
-                .filter(kind -> later.stream()
-                        .allMatch(planned -> planned.fault().appliesTo(kind, target)))
+                .filter(kind ->
+                        later.stream().allMatch(planned -> planned.fault().appliesTo(kind, target)))
                 .toList();
         return possible.get(exchange.selector() % possible.size());
     }

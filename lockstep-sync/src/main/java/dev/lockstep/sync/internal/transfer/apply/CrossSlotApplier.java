@@ -83,7 +83,7 @@ public final class CrossSlotApplier {
             case CommandEffect.Relocation relocation -> relocate(relocation, database, committer);
             case CommandEffect.Transfer transfer -> transfer(transfer, database, committer);
             case CommandEffect.Computation computation -> compute(computation, database, committer);
-            case CommandEffect.Flush(_, boolean allDatabases) ->
+            case CommandEffect.Flush(RespCommand _, boolean allDatabases) ->
                 flush(sourceSlots.get(), allDatabases ? Databases.ALL : new Databases.Only(database), committer);
             case CommandEffect.FlushSlots(List<SlotRange> slots) -> {
                 BitSet flushed = SlotRange.toSet(slots);
