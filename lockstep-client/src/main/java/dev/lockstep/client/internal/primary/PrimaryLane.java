@@ -178,7 +178,7 @@ public final class PrimaryLane {
         if (outcome instanceof HeldCallQueue.Outcome.Rejected rejected) {
             refuse(call, "there is no primary, and " + rejected.reason());
         } else if (outcome == HeldCallQueue.Outcome.Accepted.HELD) {
-            if (state == State.BACKEND_DOWN) {
+            if (state == State.BACKEND_DOWN || state == State.OPEN) { // it may yet bypass the queue, or be released
                 shard.scheduler.schedule(0, () -> bypassOrCount(call));
             } else {
                 countHeld(call);
