@@ -50,6 +50,10 @@ public final class LibraryPayload {
 
     /** The code of a snapshot's library, whatever its size. */
     public static byte[] code(RawValue library) throws IOException, InterruptedException {
+        RdbString buffered = library.decodeString(Integer.MAX_VALUE);
+        if (buffered != null) {
+            return buffered.copy();
+        }
         ByteBuf whole = Unpooled.buffer();
         library.payload(ENCODING).writeRest(whole);
         return parse(Arrays.copyOf(whole.array(), whole.writerIndex())).getFirst();

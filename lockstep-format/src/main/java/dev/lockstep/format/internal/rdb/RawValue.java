@@ -165,12 +165,12 @@ public final class RawValue {
     }
 
     /**
-     * The decoded bytes of a string; null if they exceed {@code maxBytes} or are not in the read buffer.
+     * The decoded bytes of a string or of a library's code; null if they exceed {@code maxBytes} or are not in the read buffer.
      *
      * @throws OperatorNeededException if it does not decompress to its announced length
      */
     public @Nullable RdbString decodeString(int maxBytes) {
-        if (type != RdbType.STRING || !inWindow) {
+        if ((type != RdbType.STRING && type != RdbType.FUNCTION) || !inWindow) {
             return null;
         }
         try {

@@ -60,7 +60,7 @@ final class SnapshotFuzz {
 
     private static void send(RawValue value, RdbFormat target) throws Exception {
         if (value.type() == RdbType.FUNCTION) {
-            value.decodeString(Integer.MAX_VALUE);
+            LibraryPayload.code(value);
             return;
         }
         value.moduleType();

@@ -302,6 +302,7 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
      * Runs the method itself, inside Spring's cache interceptor. It runs again if its result is rejected, for example because a database
      * replica answered.
      */
+    @SuppressWarnings("NullAway") // it ignores the nullness of type arguments
     private @Nullable Object runMethod(MethodInvocation invocation) throws Throwable {
         // Each attempt uses a clone, since an invocation can proceed only once.
         return CachedCall.propagateToAsyncResult(CachedCall.<@Nullable Object, Throwable>runWithRetries(

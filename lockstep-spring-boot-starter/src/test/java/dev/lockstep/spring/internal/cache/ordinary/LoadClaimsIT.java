@@ -163,12 +163,12 @@ class LoadClaimsIT {
 
     @Test
     void aCallerDoesNotWaitForASecondHolder() {
-        server.command("SET", CLAIM_KEY, UUID.randomUUID() + "/1");
+        claimInAnotherPod(UUID.randomUUID());
         CompletableFuture<LoadClaims.Claim> waiter = claim();
         await().until(() -> server.calls("set") > 12); // long enough to have checked the holder
         assertThat(waiter).isNotDone();
 
-        server.command("SET", CLAIM_KEY, UUID.randomUUID() + "/1");
+        claimInAnotherPod(UUID.randomUUID());
 
         await().until(waiter::isDone);
         assertThat(waiter.join().existingValue()).isNull();
@@ -180,6 +180,10 @@ class LoadClaimsIT {
 
     private void advanceMillis(long millis) {
         nanos.addAndGet(TimeUnit.MILLISECONDS.toNanos(millis));
+    }
+
+    private void claimInAnotherPod(UUID pod) {
+        server.command("SET", CLAIM_KEY, "lockstep-load-claim:" + pod + "/1/0");
     }
 
     private void claimInAnotherPod() {
