@@ -10,8 +10,6 @@ import java.util.List;
  */
 public final class NotDurableException extends RedisException {
 
-    private static final long serialVersionUID = 1L;
-
     /**
      * A replica that is not known to hold the write.
      *

@@ -2,8 +2,6 @@ package dev.lockstep.proxy;
 
 /** The proxy cannot start, and will not until somebody changes its settings or the servers. */
 public final class ProxyException extends RuntimeException {
-    private static final long serialVersionUID = 1L;
-
     ProxyException(String message) {
         super(message);
     }

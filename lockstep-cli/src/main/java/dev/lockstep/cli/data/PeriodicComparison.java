@@ -230,7 +230,5 @@ final class PeriodicComparison implements MeterBinder, AutoCloseable {
         }
     }
 
-    private static final class FellBehindException extends RuntimeException {
-        private static final long serialVersionUID = 1;
-    }
+    private static final class FellBehindException extends RuntimeException {}
 }

@@ -14,8 +14,6 @@ public final class Failures {
 
     /** A connection could not be opened, or was lost. */
     public static class ConnectionFailed extends RedisConnectionException implements Message.Carrier {
-        private static final long serialVersionUID = 1L;
-
         private final Message message;
 
         public ConnectionFailed(Message message, @Nullable Throwable cause) {
@@ -31,8 +29,6 @@ public final class Failures {
 
     /** A server did not reply in time. */
     public static final class TimedOut extends RedisCommandTimeoutException implements Message.Carrier {
-        private static final long serialVersionUID = 1L;
-
         private final Message message;
 
         public TimedOut(Message message) {
@@ -48,8 +44,6 @@ public final class Failures {
 
     /** A server replied with an error. */
     public static final class Rejected extends RedisCommandExecutionException implements Message.Carrier {
-        private static final long serialVersionUID = 1L;
-
         private final Message message;
 
         public Rejected(Message message, @Nullable Throwable cause) {
@@ -65,8 +59,6 @@ public final class Failures {
 
     /** A reply or a file has invalid content. */
     public static final class InvalidInput extends IllegalArgumentException implements Message.Carrier {
-        private static final long serialVersionUID = 1L;
-
         private final Message message;
 
         public InvalidInput(Message message, @Nullable Throwable cause) {
@@ -82,8 +74,6 @@ public final class Failures {
 
     /** A host name could not be resolved. */
     public static final class UnknownHost extends UnknownHostException implements Message.Carrier {
-        private static final long serialVersionUID = 1L;
-
         private final Message message;
 
         public UnknownHost(Message message) {

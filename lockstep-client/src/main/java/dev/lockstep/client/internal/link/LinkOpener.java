@@ -48,8 +48,6 @@ public final class LinkOpener {
     }
 
     private static final class WrongServerException extends IllegalStateException {
-        private static final long serialVersionUID = 1L;
-
         WrongServerException(ReachedServer reachedServer) {
             super(
                     reachedServer.isPrimary()

@@ -64,8 +64,6 @@ public record WriterProbe(RedisCacheWriter writer, RedisConnectionFactory factor
 
     /** Ends a probe. It is an Error so that the writer neither counts a miss nor catches it as a failure. */
     private static final class Abort extends Error {
-        private static final long serialVersionUID = 1;
-
         Abort() {
             super(
                     "Not an error: Lockstep throws this internally while inspecting a RedisCacheWriter",

@@ -14,8 +14,6 @@ public final class StartupFailures {
     private StartupFailures() {}
 
     static final class Failure extends IllegalStateException {
-        private static final long serialVersionUID = 1;
-
         Failure(String message, @Nullable Throwable cause) {
             super(message, cause);
         }

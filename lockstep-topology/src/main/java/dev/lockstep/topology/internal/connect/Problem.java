@@ -43,8 +43,6 @@ public record Problem(Kind kind, Message message, boolean permanent, ProblemCaus
 
     /** The reason for closing a connection on which a poll got no reply. */
     public static final class PollTimeoutException extends RedisConnectionException {
-        private static final long serialVersionUID = 1L;
-
         public PollTimeoutException() {
             super(TIMED_OUT.toString());
         }

@@ -21,8 +21,6 @@ final class FixedSslContextProvider extends Provider {
     /* For each connection, Netty requests a new SSLContext from the configured provider and initializes it. This provider always delegates
      * to the given context, and ignores the initialization. */
 
-    private static final long serialVersionUID = 1;
-
     FixedSslContextProvider(SSLContext context) {
         super("lockstep-ready-tls", "1", "Provides a preconfigured SSLContext");
         putService(new Service(this, "SSLContext", "TLS", DelegatingSpi.class.getName(), null, null) {

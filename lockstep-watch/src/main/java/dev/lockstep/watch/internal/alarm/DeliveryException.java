@@ -6,8 +6,6 @@ import java.io.IOException;
 /** Thrown if a webhook or command did not accept an alarm message. The text contains no secrets. */
 final class DeliveryException extends IOException implements Message.Carrier {
 
-    private static final long serialVersionUID = 1;
-
     /** Whether the receiver rejected this particular message, and so may accept another. */
     final boolean refused;
 

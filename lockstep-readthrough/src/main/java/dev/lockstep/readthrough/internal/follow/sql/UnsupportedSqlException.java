@@ -2,8 +2,6 @@ package dev.lockstep.readthrough.internal.follow.sql;
 
 /** Ends the scan of a statement whose reads cannot be determined. The message never quotes a literal. */
 final class UnsupportedSqlException extends Exception {
-    private static final long serialVersionUID = 1L;
-
     UnsupportedSqlException(String message) {
         super(message, null, false, false);
     }
