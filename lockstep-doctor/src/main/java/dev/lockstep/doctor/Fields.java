@@ -32,10 +32,6 @@ record Fields(Map<String, String> values) {
 
     /** The value as a number; {@code defaultValue} if it is missing or not numeric. */
     long number(String name, long defaultValue) {
-        try {
-            return Long.parseLong(text(name));
-        } catch (NumberFormatException _) {
-            return defaultValue;
-        }
+        return InfoText.numberOr(text(name), defaultValue);
     }
 }

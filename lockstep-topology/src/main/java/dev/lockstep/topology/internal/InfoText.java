@@ -56,6 +56,15 @@ public record InfoText(String command, String text) {
         return value == null || value.isEmpty() ? defaultValue : number(command, name, value);
     }
 
+    /** Parses a value that may be missing or have another form, as on a server that is not Redis. */
+    public static long numberOr(String value, long defaultValue) {
+        try {
+            return Long.parseLong(value);
+        } catch (NumberFormatException _) {
+            return defaultValue;
+        }
+    }
+
     /** Parses a value, or a part of one, from the reply to {@code command}. */
     public static long number(String command, String name, String value) {
         try {

@@ -99,8 +99,9 @@ public record NodeLine(
                 List.of(fields[2].split(",", -1)),
                 fields[3].equals("-") ? null : fields[3],
                 epoch,
-                millisOrZero(fields[4]),
-                millisOrZero(fields[5]),
+                // Routing does not need these times, so an emulated cluster may put anything there.
+                InfoText.numberOr(fields[4], 0),
+                InfoText.numberOr(fields[5], 0),
                 fields[7].equals("connected"),
                 new ArrayList<>(),
                 new HashMap<>(),
@@ -109,15 +110,6 @@ public record NodeLine(
             line.addSlots(fields[i]);
         }
         return line;
-    }
-
-    /** Routing does not need these times, so an emulated cluster may put anything there. */
-    private static long millisOrZero(String field) {
-        try {
-            return Long.parseLong(field);
-        } catch (NumberFormatException _) {
-            return 0;
-        }
     }
 
     /** {@code 7}, {@code 7-9}, {@code [7->-id]} or {@code [7-<-id]}. */

@@ -3,6 +3,7 @@ package dev.lockstep.topology.internal.probe;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Failures;
+import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.decide.FailoverEstimates;
 import dev.lockstep.topology.internal.decide.MemberList;
 import dev.lockstep.topology.internal.decide.NamedPrimary;
@@ -134,12 +135,7 @@ public record SentinelReport(
         }
 
         private static long parseEpoch(@Nullable String text) {
-            try {
-                return Long.parseLong(String.valueOf(text));
-            } catch (NumberFormatException e) {
-                throw new Failures.InvalidInput(
-                        Message.of("topology.reply.not-a-number", "SENTINEL MASTER", "config-epoch", text), e);
-            }
+            return InfoText.number("SENTINEL MASTER", "config-epoch", String.valueOf(text));
         }
 
         /** Null for an entry without a usable address. */

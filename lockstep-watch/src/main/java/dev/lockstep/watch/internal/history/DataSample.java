@@ -161,10 +161,6 @@ public record DataSample(
     }
 
     private static long number(Map<String, String> info, String name) {
-        try {
-            return Long.parseLong(info.getOrDefault(name, "-1"));
-        } catch (NumberFormatException otherForm) { // of a server that is not Redis
-            return -1;
-        }
+        return InfoText.numberOr(info.getOrDefault(name, "-1"), -1);
     }
 }
