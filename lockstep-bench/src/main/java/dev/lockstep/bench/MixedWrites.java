@@ -7,7 +7,6 @@ import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.Socket;
-import java.nio.charset.StandardCharsets;
 import java.util.SplittableRandom;
 import java.util.concurrent.locks.LockSupport;
 
@@ -115,12 +114,7 @@ final class MixedWrites implements AutoCloseable {
     }
 
     private void command(String... words) {
-        StringBuilder text =
-                new StringBuilder(128).append('*').append(words.length).append("\r\n");
-        for (String word : words) {
-            text.append('$').append(word.length()).append("\r\n").append(word).append("\r\n");
-        }
-        batch.writeBytes(text.toString().getBytes(StandardCharsets.ISO_8859_1));
+        batch.writeBytes(SetLoad.encoded(words));
     }
 
     @Override

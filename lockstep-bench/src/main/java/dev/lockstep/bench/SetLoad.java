@@ -79,8 +79,10 @@ final class SetLoad implements AutoCloseable {
         return owned;
     }
 
-    private static byte[] encoded(String... words) {
-        StringBuilder text = new StringBuilder("*" + words.length + "\r\n");
+    /** A command in the Redis protocol. The words must be ASCII. */
+    static byte[] encoded(String... words) {
+        StringBuilder text =
+                new StringBuilder(128).append('*').append(words.length).append("\r\n");
         for (String word : words) {
             text.append('$').append(word.length()).append("\r\n").append(word).append("\r\n");
         }

@@ -105,6 +105,13 @@ public record Issue(
         return worstFirst(List.copyOf(all.values()));
     }
 
+    public static List<Finding> findingsWithCode(String code, List<Issue> issues) {
+        return issues.stream()
+                .filter(issue -> issue.code().equals(code))
+                .map(Issue::finding)
+                .toList();
+    }
+
     /** Sorts by severity, and within it data losses first. */
     static List<Issue> worstFirst(List<Issue> issues) {
         return issues.stream()

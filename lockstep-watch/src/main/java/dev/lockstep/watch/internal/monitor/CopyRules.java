@@ -67,7 +67,7 @@ public final class CopyRules {
         }
         Long lagMillis = state.lagMillis();
         if (lagMillis == null || state.problem() != null) {
-            findings.addAll(previousWithCode(BEHIND, previous));
+            findings.addAll(Issue.findingsWithCode(BEHIND, previous));
         } else if (lagMillis > maxLag.toMillis()) {
             findings.add(finding(
                     BEHIND,
@@ -105,9 +105,9 @@ public final class CopyRules {
     /** A failover may break one comparison, so only the second failure in a row counts. */
     private List<Finding> checkFailedComparison(Comparison last, List<Issue> previous) {
         firstFailure = Objects.requireNonNullElse(firstFailure, last.at());
-        List<Finding> findings = new ArrayList<>(previousWithCode(DIFFERS, previous));
+        List<Finding> findings = new ArrayList<>(Issue.findingsWithCode(DIFFERS, previous));
         if (!last.at().equals(firstFailure)
-                || !previousWithCode(UNVERIFIED, previous).isEmpty()) {
+                || !Issue.findingsWithCode(UNVERIFIED, previous).isEmpty()) {
             findings.add(finding(
                     UNVERIFIED,
                     Severity.WARN,
@@ -116,13 +116,6 @@ public final class CopyRules {
                     Message.of("watch.copy.unverified.fix")));
         }
         return findings;
-    }
-
-    private static List<Finding> previousWithCode(String code, List<Issue> previous) {
-        return previous.stream()
-                .filter(issue -> issue.code().equals(code))
-                .map(Issue::finding)
-                .toList();
     }
 
     /** The copy does not answer, so watch cannot tell whether its problems are gone. It keeps the earlier findings. */

@@ -63,10 +63,7 @@ public final class ReplicaRules {
         before.stream()
                 .filter(issue -> issue.code().equals(LAGGING))
                 .forEach(issue -> lagging.put(issue.where(), issue.finding()));
-        missingFindings = before.stream()
-                .filter(issue -> issue.code().equals(DOWN))
-                .map(Issue::finding)
-                .toList();
+        missingFindings = Issue.findingsWithCode(DOWN, before);
     }
 
     /**

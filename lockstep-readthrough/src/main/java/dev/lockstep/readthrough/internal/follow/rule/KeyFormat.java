@@ -32,13 +32,13 @@ public record KeyFormat(List<SqlIdentifier> variables, List<String> literals, bo
     /** The name of a namespace omits the colons at the end of its prefix. */
     KeyFormat withoutTrailingColons() {
         List<String> stripped = new ArrayList<>(literals);
-        stripped.set(variables.size(), stripTrailingColons(literals.get(variables.size())));
+        stripped.set(variables.size(), stripTrailing(literals.get(variables.size()), ':'));
         return new KeyFormat(variables, stripped, isTuple);
     }
 
-    static String stripTrailingColons(String text) {
+    static String stripTrailing(String text, char padding) {
         int end = text.length();
-        while (end > 0 && text.charAt(end - 1) == ':') {
+        while (end > 0 && text.charAt(end - 1) == padding) {
             end--;
         }
         return text.substring(0, end);

@@ -80,8 +80,8 @@ public enum KeyKind {
             case INTEGER, DECIMAL -> canonicalizeNumber(text);
             case UUID, BINARY_UUID -> canonicalizeUuid(text);
             case TEXT, OPAQUE -> text;
-            case PADDED_TEXT, CHAR -> stripTrailingSpaces(text);
-            case FOLDED_ASCII, FOLDED_UNICODE -> fold(stripTrailingSpaces(text));
+            case PADDED_TEXT, CHAR -> KeyFormat.stripTrailing(text, ' ');
+            case FOLDED_ASCII, FOLDED_UNICODE -> fold(KeyFormat.stripTrailing(text, ' '));
             case TENANT_NAME -> IGNORED_IN_NAMES.matcher(text).replaceAll("").toLowerCase(Locale.ROOT);
         };
     }
@@ -134,14 +134,6 @@ public enum KeyKind {
                 + stored.substring(4, 9)
                 + stored.substring(0, 4)
                 + stored.substring(18);
-    }
-
-    private static String stripTrailingSpaces(String text) {
-        int end = text.length();
-        while (end > 0 && text.charAt(end - 1) == ' ') {
-            end--;
-        }
-        return text.substring(0, end);
     }
 
     private @Nullable String fold(String text) {

@@ -75,7 +75,7 @@ public final class RowNamer {
             return kinds.get(0).isText() && !isTuple(key) ? null : List.of();
         }
         List<List<String>> prefixSplits =
-                prefixFormat == null ? List.of(List.of()) : prefixFormat.split(KeyFormat.stripTrailingColons(prefix));
+                prefixFormat == null ? List.of(List.of()) : prefixFormat.split(KeyFormat.stripTrailing(prefix, ':'));
         List<? extends List<?>> keySplits = split(key);
         if (prefixSplits == null || keySplits == null) {
             return null;

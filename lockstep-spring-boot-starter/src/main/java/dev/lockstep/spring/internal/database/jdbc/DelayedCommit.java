@@ -9,7 +9,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
-import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.BeanWrapper;
 import org.springframework.beans.BeanWrapperImpl;
 
@@ -76,15 +75,11 @@ public final class DelayedCommit implements InvocationHandler {
     }
 
     @Override
-    @SuppressWarnings("ReferenceEquality")
     public @Nullable Object invoke(Object proxy, Method method, Object[] arguments) throws Throwable {
-        if (method.getName().equals("equals")) {
-            return proxy == arguments[0];
-        }
         if (method.getName().equals("commit")) {
             // Not interruptible: the router may have committed on another database already.
             Waits.sleepUninterruptibly(delayNanos);
         }
-        return AopUtils.invokeJoinpointUsingReflection(target, method, arguments);
+        return WatchedConnection.forward(proxy, target, method, arguments);
     }
 }

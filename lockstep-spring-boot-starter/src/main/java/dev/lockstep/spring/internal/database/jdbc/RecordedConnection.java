@@ -8,7 +8,6 @@ import java.sql.Connection;
 import java.sql.Statement;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
-import org.springframework.aop.support.AopUtils;
 
 /**
  * A JDBC connection proxy that shows its statements to the thread's verified loads. A statement that is created outside of such a load is
@@ -32,11 +31,7 @@ record RecordedConnection(Connection connection, JdbcSource source) implements I
     }
 
     @Override
-    @SuppressWarnings("ReferenceEquality")
     public @Nullable Object invoke(Object proxy, Method method, Object[] arguments) throws Throwable {
-        if (method.getName().equals("equals")) {
-            return proxy == arguments[0];
-        }
         Connection target = connection;
         if (Statement.class.isAssignableFrom(method.getReturnType())
                 || OTHER_RECORDED_METHODS.contains(method.getName())) {
@@ -48,6 +43,6 @@ record RecordedConnection(Connection connection, JdbcSource source) implements I
                 target = load.source == source ? load.observe(target) : target;
             }
         }
-        return AopUtils.invokeJoinpointUsingReflection(target, method, arguments);
+        return WatchedConnection.forward(proxy, target, method, arguments);
     }
 }

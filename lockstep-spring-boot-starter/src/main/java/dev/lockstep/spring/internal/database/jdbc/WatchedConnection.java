@@ -58,12 +58,17 @@ final class WatchedConnection implements InvocationHandler {
         return interfaceType.isInstance(watched) ? interfaceType.cast(watched) : target;
     }
 
-    @Override
+    /** Passes a call on to the target. A proxy equals only itself. */
     @SuppressWarnings("ReferenceEquality")
-    public @Nullable Object invoke(Object proxy, Method method, Object[] arguments) throws Throwable {
+    static @Nullable Object forward(Object proxy, Object target, Method method, Object[] arguments) throws Throwable {
         if (method.getName().equals("equals")) {
             return proxy == arguments[0];
         }
+        return AopUtils.invokeJoinpointUsingReflection(target, method, arguments);
+    }
+
+    @Override
+    public @Nullable Object invoke(Object proxy, Method method, Object[] arguments) throws Throwable {
         if (Statement.class.isAssignableFrom(method.getReturnType())) {
             used = true;
             reportSql(arguments);
@@ -81,18 +86,14 @@ final class WatchedConnection implements InvocationHandler {
         } else if (TRANSACTION_METHODS.contains(method.getName())) {
             CachedCall.forEachLoad(load -> load.connections.release(connection));
         }
-        return AopUtils.invokeJoinpointUsingReflection(connection, method, arguments);
+        return forward(proxy, connection, method, arguments);
     }
 
     /** A plain statement gets its SQL later. */
-    @SuppressWarnings("ReferenceEquality")
     private static Statement wrapStatement(Statement statement) {
         return proxy(statement, Statement.class, (proxy, method, arguments) -> {
-            if (method.getName().equals("equals")) {
-                return proxy == arguments[0];
-            }
             reportSql(arguments);
-            return AopUtils.invokeJoinpointUsingReflection(statement, method, arguments);
+            return forward(proxy, statement, method, arguments);
         });
     }
 
