@@ -18,7 +18,6 @@ interface CacheAdapter {
      *
      * @param resources for the Redis clients
      * @param pool for loads and transactions
-     * @param unpooled opens a new connection each time
      * @param logUrl the JDBC URL for reading the database's replication log
      */
     record ProcessSetup(
@@ -26,7 +25,6 @@ interface CacheAdapter {
             ClientResources resources,
             String keyPrefix,
             DataSource pool,
-            DataSource unpooled,
             String logUrl,
             Loader<Integer, String> loader) {}
 

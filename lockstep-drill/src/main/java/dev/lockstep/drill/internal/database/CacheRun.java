@@ -129,13 +129,7 @@ final class CacheRun {
         cache = definition
                 .connector()
                 .connect(new CacheAdapter.ProcessSetup(
-                        setup.redis(),
-                        resources,
-                        definition.prefix(),
-                        pool,
-                        DataSources.unpooled(setup.database()),
-                        setup.log(),
-                        loader));
+                        setup.redis(), resources, definition.prefix(), pool, setup.log(), loader));
         // The baseline without a cache has no readers.
         for (int i = 0; i < DatabaseWorkload.READERS && !definition.name().equals(CacheUnderTest.NONE.name()); i++) {
             CacheReader reader = new CacheReader(cache, pod, counters, nanoClock);

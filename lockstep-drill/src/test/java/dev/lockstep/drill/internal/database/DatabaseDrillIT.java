@@ -2,6 +2,7 @@ package dev.lockstep.drill.internal.database;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.zaxxer.hikari.HikariDataSource;
 import dev.lockstep.drill.CacheResult;
 import dev.lockstep.drill.DatabaseDrillSettings;
 import dev.lockstep.drill.DatabaseFault;
@@ -25,6 +26,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
+import javax.sql.DataSource;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
@@ -70,11 +72,11 @@ class DatabaseDrillIT {
 
     /** Tells the cache of a transaction that has been committed already. */
     private static final class Late extends ReadThroughAdapter {
-        private final ProcessSetup place;
+        private final DataSource unpooled;
 
         Late(ProcessSetup place) throws SQLException {
             super(place, Agreement.NEVER_OLDER);
-            this.place = place;
+            unpooled = ((HikariDataSource) place.pool()).getDataSource();
         }
 
         @Override
@@ -82,7 +84,7 @@ class DatabaseDrillIT {
 
         @Override
         public void afterCommit(ChangedRows changed) throws Exception {
-            try (Connection another = place.unpooled().getConnection()) {
+            try (Connection another = unpooled.getConnection()) {
                 another.setAutoCommit(false);
                 super.beforeCommit(another, changed);
                 another.commit();
