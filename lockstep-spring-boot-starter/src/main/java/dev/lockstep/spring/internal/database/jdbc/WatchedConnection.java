@@ -90,10 +90,14 @@ final class WatchedConnection implements InvocationHandler {
     }
 
     /** A plain statement gets its SQL later. */
+    @SuppressWarnings("ReferenceEquality")
     private static Statement wrapStatement(Statement statement) {
         return proxy(statement, Statement.class, (proxy, method, arguments) -> {
+            if (method.getName().equals("equals")) {
+                return proxy == arguments[0];
+            }
             reportSql(arguments);
-            return forward(proxy, statement, method, arguments);
+            return AopUtils.invokeJoinpointUsingReflection(statement, method, arguments);
         });
     }
 
