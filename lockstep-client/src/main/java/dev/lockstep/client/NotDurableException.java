@@ -10,6 +10,8 @@ import java.util.List;
  */
 public final class NotDurableException extends RedisException {
 
+    private static final long serialVersionUID = 1L;
+
     /**
      * A replica that is not known to hold the write.
      *

@@ -7,6 +7,8 @@ import java.util.stream.Collectors;
 /** Lockstep split a command over several slots or shards of a Redis Cluster, and some parts failed. The others were executed. */
 public final class PartlyFailedException extends RedisException {
 
+    private static final long serialVersionUID = 1L;
+
     /**
      * A part that failed.
      *

@@ -5,6 +5,8 @@ import io.lettuce.core.RedisException;
 /** Thrown if a switchover (a planned change of primary) was refused, failed or is incomplete. The message gives the cause and advice. */
 public final class SwitchoverException extends RedisException {
 
+    private static final long serialVersionUID = 1L;
+
     private final boolean changed;
 
     public SwitchoverException(boolean changed, String message) {

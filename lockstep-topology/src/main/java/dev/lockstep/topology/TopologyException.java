@@ -8,6 +8,8 @@ import org.jspecify.annotations.Nullable;
 /** A deployment could not be found or verified. Its text says what was seen, what was expected and what to do next. */
 public final class TopologyException extends RedisException implements Message.Carrier {
 
+    private static final long serialVersionUID = 1L;
+
     /** The category of the failure. */
     public enum Kind {
         /** Nothing listens, a name does not resolve, or nothing answers in time. */
