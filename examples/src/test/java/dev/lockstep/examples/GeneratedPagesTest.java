@@ -18,7 +18,7 @@ class GeneratedPagesTest {
     private static final ParsedSources SOURCES = ParsedSources.of(Repository.mainSources().stream()
             .filter(file ->
                     MODULES.stream().anyMatch(module -> Repository.name(file).startsWith("lockstep-" + module)))
-            .filter(file -> Repository.name(file).contains("/config/")
+            .filter(file -> Repository.name(file).matches(".*(/config/.*|Properties.java)")
                     || !Repository.name(file).contains("/internal/"))
             .map(Repository::read)
             .toList());
