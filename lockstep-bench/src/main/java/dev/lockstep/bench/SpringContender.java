@@ -33,7 +33,6 @@ final class SpringContender implements AutoCloseable {
     static final String VALUE = "v".repeat(100);
     static final String CART_KEY = "cart";
 
-    /** The application. */
     @Configuration(proxyBeanMethods = false)
     @EnableAutoConfiguration
     @EnableCaching

@@ -36,7 +36,6 @@ public final class Main {
         return new PrintWriter(new FileOutputStream(descriptor), true, StandardCharsets.UTF_8);
     }
 
-    /** The command line with all subcommands. */
     public static CommandLine commandLine() {
         return commandLineFor();
     }

@@ -120,7 +120,6 @@ record Rule(
                 .anyMatch(Server::hasJustStarted);
     }
 
-    /** Collects the findings of one rule. */
     record Reporter(String code, List<Finding> findings) {
 
         void note(Location where, Message problem, Message risk, Message fix) {

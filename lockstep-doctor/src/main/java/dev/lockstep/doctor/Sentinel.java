@@ -35,7 +35,6 @@ record Sentinel(
         return view.address();
     }
 
-    /** The shell command for {@code SENTINEL SET} at this sentinel. */
     String setCommand(String name, String value) {
         return cli.atSentinel(address(), setting(name, value));
     }

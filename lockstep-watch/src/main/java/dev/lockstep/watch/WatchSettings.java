@@ -127,7 +127,6 @@ public final class WatchSettings {
         return this;
     }
 
-    /** Posts each alarm to this URL. */
     public WatchSettings alarmUrl(String url) {
         receivers.add(WebhookReceiver.plain(url));
         return this;

@@ -56,7 +56,6 @@ public final class RestoreCommand implements Callable<Integer> {
             .flatMap(List::stream)
             .toList();
 
-    /** The values of {@code --expiry}. */
     private enum Expiry {
         /** Keys keep their original expiry times. */
         TRUE,

@@ -74,7 +74,6 @@ final class VerifyProgressLine implements VerifyListener, AutoCloseable {
                 remainingSeconds);
     }
 
-    /** Clears the progress line. */
     @Override
     public void close() {
         if (shown) {

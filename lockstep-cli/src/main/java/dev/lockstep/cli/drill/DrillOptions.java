@@ -22,7 +22,6 @@ final class DrillOptions {
 
     private static final String POSTGRESQL_RESOURCE = "/postgres-linux-x86_64.txz";
 
-    /** What a drill tests. */
     enum Workload {
         /** The promises of the client, by {@link DrillOptions#clientSettings}. */
         CLIENT,

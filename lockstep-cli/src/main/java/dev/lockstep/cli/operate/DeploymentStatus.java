@@ -103,7 +103,6 @@ record DeploymentStatus(
             boolean hidden,
             @JsonIgnore boolean polled) {}
 
-    /** One sentinel and what it reports. */
     record SentinelStatus(
             String address,
             boolean reachable,

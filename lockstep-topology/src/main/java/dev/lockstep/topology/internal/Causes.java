@@ -32,7 +32,6 @@ public final class Causes {
                 .orElse(null);
     }
 
-    /** The {@link #message} of the root cause. */
     public static String rootMessage(Throwable failure) {
         return message(of(failure).getLast());
     }

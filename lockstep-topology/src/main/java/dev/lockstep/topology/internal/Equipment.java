@@ -113,7 +113,6 @@ public final class Equipment {
                 .toList();
     }
 
-    /** Whether it has loaded a module from a file. */
     public boolean loadsModules() {
         return modules.stream().anyMatch(name -> !name.equals(VECTOR_SET_MODULE));
     }

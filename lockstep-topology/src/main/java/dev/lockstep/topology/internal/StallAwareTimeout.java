@@ -32,7 +32,6 @@ public final class StallAwareTimeout {
 
     private StallAwareTimeout() {}
 
-    /** A scheduler that uses the event loop. */
     public static Scheduler schedulerOf(EventExecutor eventLoop) {
         return (delayNanos, action) -> {
             try {

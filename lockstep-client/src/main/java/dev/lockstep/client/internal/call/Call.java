@@ -62,7 +62,6 @@ public final class Call {
     private static final AtomicReferenceFieldUpdater<Call, @Nullable Runnable> FENCE =
             AtomicReferenceFieldUpdater.newUpdater(Call.class, Runnable.class, "fence");
 
-    /** The connection that has queued a call. */
     public interface QueuingLink {
         boolean isDead();
     }

@@ -176,7 +176,6 @@ public final class LostWriteTracker {
         return !writesRemain;
     }
 
-    /** Whether the journal is empty. */
     public boolean isEmpty() {
         return journal.isEmpty();
     }

@@ -13,7 +13,6 @@ public final class PendingWrites {
     /** By {@link #keyOf}. */
     private final ConcurrentNavigableMap<Long, Integer> counts = new ConcurrentSkipListMap<>();
 
-    /** One registered write. */
     public final class Entry {
 
         private final Thread thread;

@@ -73,7 +73,6 @@ public final class PositionSamples {
         while (removeOldest()) {}
     }
 
-    /** Runs {@code action} after the next sample. */
     public void afterNextSample(Runnable action) {
         callbacks.add(action);
     }

@@ -88,7 +88,6 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
         call.markQueued(link);
     }
 
-    /** Creates an attempt of an internal command. */
     public Attempt(RedisCommand<?, ?, ?> command, NodeLink link, Callback callback) {
         this(null, callback, command, link, command.getOutput());
     }
@@ -105,7 +104,6 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
         default void onConnectionLost() {}
     }
 
-    /** Ignores the outcome. */
     public static final Callback IGNORE_REPLY = _ -> {};
 
     @SuppressWarnings("unchecked") // Lettuce decodes into the output without looking at its type parameters

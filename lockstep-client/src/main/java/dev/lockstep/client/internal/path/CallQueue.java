@@ -192,7 +192,6 @@ final class CallQueue {
         }
     }
 
-    /** One queued command. */
     private final class Entry {
 
         final RedisCommand<?, ?, ?> command;

@@ -10,7 +10,6 @@ import java.io.Serializable;
 record CallOutcome(Kind kind, String failure) implements Serializable {
 
     enum Kind {
-        /** The call succeeded. */
         OK,
         /** The call failed, and the client reported that it was not applied. */
         NOT_APPLIED,

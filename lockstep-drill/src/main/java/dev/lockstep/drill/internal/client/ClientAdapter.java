@@ -52,7 +52,6 @@ interface ClientAdapter extends AutoCloseable {
     /** Opens the session of one actor. Actors of {@link Actor#SHARED} share one client session. */
     Session openSession(Actor actor);
 
-    /** Classifies a failed call. */
     CallOutcome classifyFailure(RuntimeException failure);
 
     /** The data losses that the client has reported so far. */

@@ -10,7 +10,6 @@ import java.util.List;
  */
 interface ClientApplication extends DrillRunner.Resource {
 
-    /** The keys of all clients. */
     List<Key> keys();
 
     /**

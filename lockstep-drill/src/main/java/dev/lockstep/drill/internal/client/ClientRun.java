@@ -82,7 +82,6 @@ final class ClientRun implements AutoCloseable {
                 client.name(), client.settings(), keys(), calls, client.reports(), client.readsByReplica());
     }
 
-    /** The keys that this client uses. */
     List<Key> keys() {
         return keyspace.keys();
     }

@@ -12,7 +12,6 @@ final class CopyWrite {
 
     record Argument(String text, boolean isKey) {}
 
-    /** An increment of a counter. */
     record Increment(String key, long amount) {}
 
     private final String name;

@@ -40,7 +40,6 @@ enum CacheKind {
         return prefix + suffix;
     }
 
-    /** Returns the rows that belong to a cache of this kind. */
     List<Integer> filterRows(List<Integer> rows) {
         return rows.stream().filter(row -> of(row) == this).toList();
     }

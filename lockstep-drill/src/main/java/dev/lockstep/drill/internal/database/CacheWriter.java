@@ -105,7 +105,6 @@ final class CacheWriter {
         }
     }
 
-    /** Returns whether the transaction was committed. */
     private boolean transact(Connection connection, Transaction plan) throws Exception {
         // Each pod starts at its own number and steps by the pod count, so IDs are unique.
         long transactionId = counters.lastTransactionId.addAndGet(DatabaseWorkload.PODS);

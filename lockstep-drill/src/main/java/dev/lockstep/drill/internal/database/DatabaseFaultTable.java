@@ -11,7 +11,6 @@ import java.util.function.LongSupplier;
 /** Defines each {@link DatabaseFault}: its description in reports, its target, and how the drill injects and heals it. */
 public final class DatabaseFaultTable {
 
-    /** What a fault is injected into. */
     enum Target {
         /** The database, and so all pods. */
         DATABASE,

@@ -28,7 +28,6 @@ final class RecoveryChecker {
     /** A time interval, in nanoseconds since the drill began. It ends at {@link CacheHistory#NEVER} if the drill ended first. */
     record Span(long fromNanos, long toNanos) implements Serializable {}
 
-    /** A fault of the database as it happened. */
     record InjectedFault(DatabaseFault kind, long fromNanos, long healedNanos) {}
 
     /** The transactions of one writer in their order, each from its first try to the end of the try that succeeded. */

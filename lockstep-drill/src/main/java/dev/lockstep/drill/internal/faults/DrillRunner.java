@@ -18,7 +18,6 @@ import java.util.stream.Stream;
  */
 public final class DrillRunner {
 
-    /** A kind of drill. */
     public interface Scenario<R> {
         /** Starts the servers and connects the workload. It gives all that must be closed to the runner. */
         Parts<R> setUp(DrillRunner runner) throws InterruptedException;
@@ -39,7 +38,6 @@ public final class DrillRunner {
         default void drain() throws InterruptedException {}
     }
 
-    /** The faults of one drill. */
     public interface Faults {
         /** Returns when all faults are over, or one could not be injected. */
         void inject() throws InterruptedException;

@@ -86,7 +86,6 @@ final class FaultRun {
         return shard;
     }
 
-    /** The target server. */
     LocalServer server() {
         return servers.getFirst();
     }

@@ -92,7 +92,6 @@ public record Schedule(List<Step> steps, Duration length) {
         return steps.stream().anyMatch(step -> step.fault().kind() == FaultKind.PAUSE_APP);
     }
 
-    /** How many shards are drilled. */
     public static int shards(DrillSettings.Topology topology) {
         return topology == DrillSettings.Topology.CLUSTER ? 3 : 1;
     }

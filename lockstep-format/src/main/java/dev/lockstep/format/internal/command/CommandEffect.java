@@ -27,10 +27,8 @@ public sealed interface CommandEffect {
         }
     }
 
-    /** A command, and the slots of its keys. */
     record KeyedCommand(RespCommand args, Set<Integer> slots) {}
 
-    /** One command on one slot. */
     record SingleSlot(SlotCommand command) implements CommandEffect {}
 
     /** Commands on one slot each, in order. Commands on different slots are independent. */
@@ -136,7 +134,6 @@ public sealed interface CommandEffect {
     /** Removes all keys of some slots. */
     record FlushSlots(List<SlotRange> slots) implements CrossSlot {}
 
-    /** Swaps two databases. */
     record SwapDatabases(RespCommand args, int first, int second) implements CommandEffect {}
 
     /**
@@ -184,7 +181,6 @@ public sealed interface CommandEffect {
         }
     }
 
-    /** The key at an argument index of a command, and its slot. */
     record SlotKey(RespCommand args, int index, int slot) {
 
         public byte[] bytes() {

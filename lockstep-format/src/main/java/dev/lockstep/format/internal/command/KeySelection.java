@@ -158,7 +158,6 @@ public record KeySelection(
         return selects(key.database(), key.bytes()) && !key.isMetadataKey();
     }
 
-    /** Whether the key at this argument index is selected. */
     public boolean selects(int database, RespCommand command, int keyIndex) {
         if (filter.isAll() && skippedKeys == null && mapping.isIdentity()) {
             return hasDatabase(database) && (assignedSlots == null || assignedSlots.get(command.slot(keyIndex)));

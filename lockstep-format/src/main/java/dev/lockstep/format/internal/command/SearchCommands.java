@@ -46,7 +46,6 @@ public final class SearchCommands {
         };
     }
 
-    /** The warning that the command is not copied. */
     public static String skippedWarning(String clientName) {
         return clientName + " was run on the source but is not copied, because it changes search indexes rather"
                 + " than keys. Run it on the target too";

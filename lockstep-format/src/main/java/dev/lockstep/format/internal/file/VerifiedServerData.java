@@ -128,7 +128,6 @@ public final class VerifiedServerData implements AutoCloseable {
         }
     }
 
-    /** Verifies one file. */
     private final class FileVerifier {
         private final DataFile file;
         private final ServerFiles.Part part;

@@ -148,7 +148,6 @@ public record MetadataKeys(String name) {
         return checkpointKey(slot) + ":part";
     }
 
-    /** {@link #PREFIX} as bytes. */
     public static byte[] prefixBytes() {
         return PREFIX_BYTES.clone();
     }

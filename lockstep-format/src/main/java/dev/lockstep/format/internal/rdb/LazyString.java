@@ -15,7 +15,6 @@ sealed interface LazyString {
     /** The most bytes of one string that are held in memory. */
     int MAX_BYTES = 64 << 20;
 
-    /** Writes it as a string of a payload. */
     void writeTo(PayloadOutput out) throws IOException, InterruptedException, RetryLaterException;
 
     /** @throws OperatorNeededException if it has more than {@link #MAX_BYTES} */

@@ -64,7 +64,6 @@ public final class ModuleData {
         return name.toString();
     }
 
-    /** The warning that the data is not copied. */
     public static String notCopiedWarning(String type) {
         return switch (type) {
             case INDEXES ->

@@ -26,9 +26,7 @@ public final class RdbSplitter {
      * is enough to find where the value ends, which needs only its lengths. Where a length cannot be known the walk ends: nothing
      * is guessed. */
 
-    /** The kind of the current item. */
     public enum Item {
-        /** A key with its value. */
         KEY,
         /** A function library; it has a value, and no key. */
         FUNCTION,

@@ -200,7 +200,6 @@ final class RdbWindow {
         return decodedBytes;
     }
 
-    /** Skips a string that is a listpack. */
     void skipListpack() throws IOException, InterruptedException {
         long from = position();
         if (skipString() >= BacklenForm.MIN_AMBIGUOUS_BYTES) {

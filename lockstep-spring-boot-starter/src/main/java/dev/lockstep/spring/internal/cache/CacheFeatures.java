@@ -39,7 +39,6 @@ final class CacheFeatures implements AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(CacheFeatures.class);
 
-    /** What all caches of one connection factory share. */
     private record FactoryState(OutageTracker outages, SharedLoads loads) {}
 
     /**
@@ -50,7 +49,6 @@ final class CacheFeatures implements AutoCloseable {
 
     final LockstepCacheProperties properties;
     final CacheNames nearNames;
-    /** The names and patterns of database caches. */
     final CacheNames databaseNames;
 
     private final @Nullable DatabaseCacheFactory databaseCaches;

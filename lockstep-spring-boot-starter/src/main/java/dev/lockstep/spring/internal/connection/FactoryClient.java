@@ -142,7 +142,6 @@ public final class FactoryClient implements AutoCloseable {
         return sharedConnections;
     }
 
-    /** The connections for the calls of one session. */
     public ViewConnections connectionsOf(Session session, boolean replicasAllowed) {
         return new ViewConnections(
                 replicasAllowed ? views.forSession(session) : views.onPrimary(session), this::hasReplicas);

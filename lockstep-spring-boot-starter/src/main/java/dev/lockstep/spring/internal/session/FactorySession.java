@@ -89,7 +89,6 @@ final class FactorySession {
         tokenApplied = true;
     }
 
-    /** The parts that this session continues from. */
     List<TokenPart> appliedParts() {
         return List.copyOf(appliedParts);
     }

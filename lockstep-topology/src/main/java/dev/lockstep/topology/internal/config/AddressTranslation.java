@@ -21,7 +21,6 @@ record AddressTranslation(List<Entry> entries) implements UnaryOperator<NodeAddr
     private static final int ANY_PORT = 0;
     private static final String ANY_HOST = "*";
 
-    /** A host with an optional port. */
     private record HostAndPort(String host, int port) {
         static HostAndPort parse(String text) {
             Matcher matcher = HOST_AND_PORT.matcher(text.strip());

@@ -173,7 +173,6 @@ final class SentinelGroup {
         probes.values().forEach(SentinelProbe::pollNow);
     }
 
-    /** The primary that each answering sentinel names. */
     List<NamedPrimary> namedPrimaries() {
         Map<String, NamedPrimary> namedPrimaries = new LinkedHashMap<>();
         for (SentinelProbe probe : reachableProbes()) {
@@ -290,7 +289,6 @@ final class SentinelGroup {
         return probes.values().stream().allMatch(SentinelProbe::wasAttempted);
     }
 
-    /** The probes of this group's sentinels. */
     List<SentinelProbe> probes() {
         return probes.values().stream()
                 .filter(probe -> !ignored.contains(probe.address()))

@@ -13,10 +13,8 @@ import org.jspecify.annotations.Nullable;
 /** A {@code Topology} without its offsets. Two of these are compared to detect a change that needs a new topology version. */
 public record TopologyStructure(List<Ownership> shards, List<NodeEntry> nodes) {
 
-    /** What one shard owns. */
     private record Ownership(String shard, List<SlotRange> slots, long epoch) {}
 
-    /** One node of one shard. */
     private record NodeEntry(
             String shard,
             boolean primary,

@@ -26,7 +26,6 @@ public final class WatcherLoop implements AutoCloseable {
     private static final long RETRY_DELAY_NANOS = Duration.ofMillis(10).toNanos();
     private static final long JOIN_TIMEOUT_MILLIS = 2_000;
 
-    /** The work of one watcher. */
     @FunctionalInterface
     public interface Cycle {
         /**

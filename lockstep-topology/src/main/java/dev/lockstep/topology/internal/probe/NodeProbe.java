@@ -302,7 +302,6 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
         }
     }
 
-    /** Whether the node has the same role, and follows the same primary. */
     private static boolean hasSameRoleAndPrimary(Standing before, Standing after) {
         ReplicationInfo earlier = before.info();
         ReplicationInfo later = after.info();

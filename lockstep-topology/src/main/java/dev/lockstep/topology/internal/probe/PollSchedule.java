@@ -66,7 +66,6 @@ public interface PollSchedule {
         return dueNanos;
     }
 
-    /** When the next poll is due. */
     long nextPollNanos(long lastPollNanos, long intervalNanos);
 
     /** The nanoseconds between two polls of a healthy data node. */

@@ -104,7 +104,6 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
         return false;
     }
 
-    /** Sends the commands of one poll. */
     abstract CompletableFuture<A> sendPoll(C connection, long nowNanos, boolean failoverSuspected);
 
     /** Handles the reply to the latest poll. Must call {@link #markReachable} or {@code markFailed}. */

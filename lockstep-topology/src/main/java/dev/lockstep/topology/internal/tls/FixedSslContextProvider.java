@@ -35,7 +35,6 @@ final class FixedSslContextProvider extends Provider {
         ssl.sslContextProvider(this);
     }
 
-    /** Delegates to the given context. */
     private static final class DelegatingSpi extends SSLContextSpi {
         private final SSLContext context;
 

@@ -92,7 +92,6 @@ public record WatchState(
     /** A finding that the user has silenced. */
     public record Accepted(Issue finding, @Nullable Instant until) {}
 
-    /** One data node. */
     public record NodeState(
             String address,
             String state,
@@ -121,7 +120,6 @@ public record WatchState(
         }
     }
 
-    /** One sentinel. */
     public record SentinelState(
             String address,
             boolean reachable,

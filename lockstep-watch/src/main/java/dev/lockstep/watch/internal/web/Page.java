@@ -47,7 +47,6 @@ final class Page {
 
     private Page() {}
 
-    /** The route of each file. */
     static Map<String, WebServer.Route> routes() {
         Map<String, WebServer.Route> routes = new HashMap<>();
         routes.put("/", _ -> read("index.html"));

@@ -76,7 +76,6 @@ public record GateState(List<SlotEpoch> epochs, List<NearLease> leases, List<Run
         return epochs.get(i);
     }
 
-    /** The slots of one of the {@link #epochs}. */
     SlotRange range(int i) {
         return new SlotRange(epochs.get(i).firstSlot(), endExclusive(i) - 1);
     }

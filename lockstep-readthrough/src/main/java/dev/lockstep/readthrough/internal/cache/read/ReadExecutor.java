@@ -73,7 +73,6 @@ public final class ReadExecutor<K, V> {
 
     private final Warnings warnings;
 
-    /** The read of one key. */
     private final class Read implements LookupResult.Claim {
         final Keyspace keyspace;
         final K key;

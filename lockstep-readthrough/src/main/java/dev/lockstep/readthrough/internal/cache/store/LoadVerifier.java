@@ -20,7 +20,6 @@ public interface LoadVerifier {
     /** The tokens to fetch after a miss, for a load that reads more than was predicted. */
     List<ParentToken> fallbackTokens();
 
-    /** An empty log for the statements of a load. */
     StatementLog newLog();
 
     /** Returns a keyspace whose tokens cover these statements, and were fetched or are fallback tokens; null if there is none. */

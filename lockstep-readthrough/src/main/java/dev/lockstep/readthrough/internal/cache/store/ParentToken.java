@@ -5,7 +5,6 @@ import dev.lockstep.readthrough.internal.cache.protocol.GenerationPolicy;
 /** A generation token that a value must carry beside that of its own namespace. Deleting its key invalidates the value. */
 public record ParentToken(RedisKey key, GenerationPolicy policy, Kind kind) {
 
-    /** What a token stands for. */
     public enum Kind {
         /** A namespace or a proof, whose token is seldom missing. */
         CACHE,

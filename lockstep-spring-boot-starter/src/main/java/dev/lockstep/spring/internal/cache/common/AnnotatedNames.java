@@ -39,7 +39,6 @@ public final class AnnotatedNames {
         return operationsByCache;
     }
 
-    /** The caches that a {@code @Cacheable} names. */
     public static List<String> cacheableNames(Map<String, List<CacheOperation>> operations) {
         return operations.entrySet().stream()
                 .filter(entry -> entry.getValue().stream().anyMatch(CacheableOperation.class::isInstance))

@@ -22,7 +22,6 @@ public interface ExtendedManagers {
     /** Describes the cache that a manager would create for this name, without registering it. */
     CacheDefinition define(String name);
 
-    /** The client of the default manager. */
     Lockstep defaultClient();
 
     /** How long an eviction waits for Redis before it is deferred. */

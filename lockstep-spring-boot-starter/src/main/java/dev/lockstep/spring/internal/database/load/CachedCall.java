@@ -92,7 +92,6 @@ public final class CachedCall {
         return begin(enclosing.method, enclosing.arguments, true, enclosing.requiresNew);
     }
 
-    /** Ends the call on the calling thread. */
     public void end() {
         CURRENT.set(outer);
         if (outer == null) {

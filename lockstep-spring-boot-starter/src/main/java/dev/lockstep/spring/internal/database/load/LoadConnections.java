@@ -18,7 +18,6 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  */
 public final class LoadConnections {
 
-    /** The transaction in which the load runs. */
     private enum Transaction {
         NONE,
         /** A new one for each run. */

@@ -42,7 +42,6 @@ public final class MomentSelector {
     private final Timeline timeline;
     private final boolean allowsSalvage;
 
-    /** A restorable moment and its segment. */
     private record Match(Segment segment, RecordedMoment moment) {}
 
     /** The backup lacks the moment, and a salvage may stand in for it. */

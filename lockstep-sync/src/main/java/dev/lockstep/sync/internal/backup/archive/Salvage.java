@@ -41,7 +41,6 @@ final class Salvage {
             @Nullable ShardSlots slots,
             Instant slotsObservedAt) {}
 
-    /** One shard's state in a moment. */
     private record Observation(Instant time, RecordedMoment.ShardState state) {
         static Observation of(RecordedMoment moment, int shard) {
             return new Observation(moment.time(), moment.shards().get(shard));

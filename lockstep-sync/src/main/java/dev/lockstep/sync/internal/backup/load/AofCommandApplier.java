@@ -157,7 +157,6 @@ final class AofCommandApplier implements AutoCloseable {
         });
     }
 
-    /** Sends a command as it is. */
     void forward(ReplicationUnit unit, int slot, int database, RespCommand args)
             throws RetryLaterException, InterruptedException {
         if (dryRunSink == null) {

@@ -92,7 +92,6 @@ final class KeyOwners {
         return key -> !serverKeys.contains(key) && allKeys.contains(key.database(), key.name());
     }
 
-    /** The selected keys of one server. */
     private final class ServerKeys implements KeyChangeVisitor {
         private final Map<Integer, KeyHashSet> byDatabase = new HashMap<>();
 

@@ -51,7 +51,6 @@ final class OpaqueCommandForwarder {
         this.scripts = scripts;
     }
 
-    /** The keys that a script declares. */
     static List<byte[]> keysOfScript(RespCommand args) {
         return IntStream.range(3, 3 + Math.toIntExact(args.number(2)))
                 .mapToObj(args::bytes)

@@ -425,7 +425,6 @@ final class TargetLoader {
         }
     }
 
-    /** Removes the selected keys that the target has. */
     void removeSelected(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
         List<BitSet> parts = slotsByNode(primaries, options.selection);
         runner.run(parts, primaries, targetAccess, progress, (assigned, nodes, sink) -> {

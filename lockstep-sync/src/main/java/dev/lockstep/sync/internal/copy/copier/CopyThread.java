@@ -46,7 +46,6 @@ public abstract class CopyThread {
     /** A number that grows when a session makes progress, which resets the backoff. */
     protected abstract long progressCounter();
 
-    /** The progress of each shard that it copies. */
     protected abstract List<ShardProgress> shardProgress();
 
     public final void start() {

@@ -36,7 +36,6 @@ public interface SourceCopier extends AutoCloseable {
         return Backlog.NONE;
     }
 
-    /** The progress of each shard. */
     List<SyncProgress.Lane> progress();
 
     /**

@@ -112,7 +112,6 @@ final class SourcePause implements AutoCloseable {
         }
     }
 
-    /** A command that has been sent to a primary. */
     private record Sent(PausedPrimary paused, RespCommand command, CompletableFuture<Reply> reply) {
 
         Reply await() throws RetryLaterException, InterruptedException {

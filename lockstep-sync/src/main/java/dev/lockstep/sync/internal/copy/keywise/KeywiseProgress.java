@@ -119,7 +119,6 @@ final class KeywiseProgress {
         phase = next;
     }
 
-    /** The progress of one worker. */
     final class WorkerProgress {
         private final DirtyKeyQueue dirtyKeys;
         private ShardRecord.Phase phase = ShardRecord.Phase.DIVERGED;

@@ -66,7 +66,6 @@ final class SourcePrimaries implements AutoCloseable {
         }
     }
 
-    /** Commands for one database of one primary. */
     record Request(Primary primary, int database, List<RespCommand> commands) {}
 
     private final ServerAccess source;

@@ -25,7 +25,6 @@ final class WrittenValueDigests {
     /** Never compared as a time, since it is within the tolerance of -1, which means no expiry. */
     private static final long UNKNOWN_EXPIRY = 0;
 
-    /** What was last written for a key. */
     enum LastWritten {
         NOTHING,
         /** A small value, or an unknown one because the table has been full. */

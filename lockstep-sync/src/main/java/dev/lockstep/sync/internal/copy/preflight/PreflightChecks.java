@@ -112,7 +112,6 @@ final class PreflightChecks {
         return String.format(Locale.ROOT, "%,d", number);
     }
 
-    /** Counts the keys in the databases that are copied. */
     private static long countKeys(List<ServerFacts> servers, IntPredicate copied) {
         return servers.stream()
                 .flatMap(server -> server.keysByDatabase().entrySet().stream())

@@ -75,7 +75,6 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
         return poller.extraIntervalMillis();
     }
 
-    /** The generation from which the copy resumes, and how. */
     record Resumed(ResumeDecision decision, Generation generation) {}
 
     /**

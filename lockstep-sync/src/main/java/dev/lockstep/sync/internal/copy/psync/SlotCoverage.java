@@ -136,7 +136,6 @@ final class SlotCoverage {
         return shardNumber == NO_HOLDER ? "(none)" : stateOf(shardNumber).shardName;
     }
 
-    /** The names of all shards, by number. */
     synchronized Map<Integer, String> shardNames() {
         Map<Integer, String> all = new HashMap<>();
         states.forEach((number, state) -> all.put(number, state.shardName));

@@ -158,7 +158,6 @@ final class SuspectKeys {
         }
     }
 
-    /** Adds the keys that a command writes. */
     void addWritten(int database, RespCommand args) {
         ReplicatedCommand command = Objects.requireNonNull(ReplicatedCommand.of(args));
         for (DatabaseKey key : keysAt(command.writtenKeyIndexes(args), command, database, args)) {

@@ -52,7 +52,6 @@ final class UnknownCommandResolver {
         this.warnings = warnings;
     }
 
-    /** Returns the unit with the default name of each command. */
     ReplicationUnit withDefaultNames(ReplicationUnit unit) throws RetryLaterException, InterruptedException {
         ReplicationUnit named = unit;
         for (int i = 0; i < unit.commandCount(); i++) {

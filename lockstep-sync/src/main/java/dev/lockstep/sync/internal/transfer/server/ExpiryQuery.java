@@ -56,7 +56,6 @@ public enum ExpiryQuery {
                 toEpochMillis(node.await(time, query), clock == null ? 0 : parseTimeMillis(node.await(clock, TIME)));
     }
 
-    /** The reply to TIME in milliseconds. */
     public static long parseTimeMillis(Reply time) {
         List<Reply> parts = time.elements();
         return parts.size() < 2

@@ -16,7 +16,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Primaries<K, C extends Primaries.Connection> implements Iterable<C>, AutoCloseable {
 
-    /** A connection to one primary. */
     public interface Connection extends AutoCloseable {
         RoundTripTime roundTripTime();
 

@@ -31,7 +31,6 @@ final class RoundTripEstimator {
         sentAtNanos = nanoClock.getAsLong();
     }
 
-    /** A reply has arrived. */
     void onReply() {
         if (isTiming) {
             isTiming = false;

@@ -252,7 +252,6 @@ public final class ServerConnection implements Primaries.Connection {
         }
     }
 
-    /** Returns to database 0 from the given database. */
     public void resetDatabase(int database) throws RetryLaterException, InterruptedException {
         if (database != 0) {
             call(RespCommand.select(0));

@@ -95,7 +95,6 @@ public record ServerFacts(
         return number("maxmemory") > 0 && !policy.isEmpty() && !policy.equals("noeviction");
     }
 
-    /** How many keys each database has. */
     public Map<Integer, Long> keysByDatabase() {
         Map<Integer, Long> keys = new TreeMap<>();
         Keyspace.of(info).forEach(line -> keys.put(line.database(), line.keys()));

@@ -74,7 +74,6 @@ public record SlotView(
         return !id.isEmpty();
     }
 
-    /** The slots that it owns or imports. */
     public BitSet ownedOrImporting() {
         BitSet ownedOrImporting = (BitSet) owned.clone();
         importing.keySet().forEach(ownedOrImporting::set);
@@ -86,7 +85,6 @@ public record SlotView(
         return migrating.isEmpty() && importing.isEmpty();
     }
 
-    /** Whether it owns or imports a slot. */
     public boolean ownsOrImports(int slot) {
         return owned.get(slot) || importing.containsKey(slot);
     }

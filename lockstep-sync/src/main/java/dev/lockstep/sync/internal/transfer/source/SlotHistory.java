@@ -139,7 +139,6 @@ public final class SlotHistory {
         return poll != null && poll.staying.get(slot);
     }
 
-    /** Whether the shard owns or imports a slot. */
     public boolean ownsOrImports(int slot) {
         Poll poll = latest;
         return poll != null && poll.own.ownsOrImports(slot);

@@ -17,7 +17,6 @@ public interface SourceListener {
     default void onFullCopyStarted(
             Generation generation, @Nullable Generation former, NodeAddress node, String reason) {}
 
-    /** The snapshot is complete. */
     default void onSnapshotReceived(Generation generation) {}
 
     /** The stream goes on from the generation's end, without a gap. */
@@ -32,6 +31,5 @@ public interface SourceListener {
     /** Nothing is received for now: the spool is full or cannot be written, or the node has not begun its snapshot. */
     default void onPaused(Message reason) {}
 
-    /** The source has stopped for good. */
     default void onStopped(String reason) {}
 }

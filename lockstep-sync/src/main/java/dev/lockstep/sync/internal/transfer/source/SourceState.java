@@ -31,6 +31,5 @@ public sealed interface SourceState {
     /** Disconnected on purpose, because the spool cannot take more. */
     record Waiting() implements SourceState {}
 
-    /** Has stopped for good. */
     record Stopped(String reason) implements SourceState {}
 }

@@ -55,7 +55,6 @@ public final class Spool implements AutoCloseable {
     private final List<Generation> opened = new ArrayList<>();
     private volatile @Nullable Generation current;
 
-    /** What the generations of a spool share. */
     record Shared(SpoolSpace space, int segmentBytes, long marginBytes, Executor housekeeping) {}
 
     private Spool(Path folder, SpoolLimits limits, FolderLock lock) {

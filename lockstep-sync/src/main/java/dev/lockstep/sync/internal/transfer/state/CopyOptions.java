@@ -44,7 +44,6 @@ public final class CopyOptions implements Cloneable {
     /** Whether to write to a target that cannot reject the delayed writes of a lost connection. */
     public boolean allowsUnfencedTarget;
 
-    /** The keys to copy. */
     public KeySelection selection = KeySelection.ALL;
     /** The rate limit in keys; 0 for none. */
     public long keysPerSecond;
@@ -89,7 +88,6 @@ public final class CopyOptions implements Cloneable {
     /** How often a key-by-key copy scans all keys to check the source's notifications. Only tests shorten it. */
     public Duration checkInterval = Duration.ofMinutes(1);
 
-    /** A changed copy of these options. */
     public CopyOptions with(Consumer<CopyOptions> change) {
         try {
             CopyOptions next = (CopyOptions) clone();

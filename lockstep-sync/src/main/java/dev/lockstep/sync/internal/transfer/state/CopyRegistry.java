@@ -64,7 +64,6 @@ public final class CopyRegistry {
             return new Listing(entries, fields.size() > entries.size() || (lease != null && lease.bytes() != null));
         }
 
-        /** The names of all copies except the given one. */
         public List<String> otherNames(MetadataKeys metadataKeys) {
             return entries.keySet().stream()
                     .filter(name -> !name.equals(metadataKeys.name()))

@@ -164,7 +164,6 @@ public final class LeaseKeeper implements AutoCloseable {
         }
     }
 
-    /** Stops renewing the lease. */
     public void stopRenewing() throws InterruptedException {
         thread.interrupt();
         thread.join();

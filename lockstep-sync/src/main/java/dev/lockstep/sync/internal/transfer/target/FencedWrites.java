@@ -85,7 +85,6 @@ final class FencedWrites implements ServerLink.RequestWrapper {
                 RespCommand.of("ZREMRANGEBYSCORE", permit, "0", "0"));
     }
 
-    /** The command that creates a permit. */
     static RespCommand grantCommand(String permit) {
         return RespCommand.of("ZADD", permit, "1", "permit");
     }

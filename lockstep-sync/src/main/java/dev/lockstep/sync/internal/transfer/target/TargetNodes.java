@@ -251,7 +251,6 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         }
     }
 
-    /** Returns to database 0 from the given database. */
     public void resetDatabase(int database) throws RetryLaterException, InterruptedException {
         if (database != 0) {
             ServerConnection.callEach(connections(), RespCommand.select(0));
@@ -292,7 +291,6 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         return access.selection();
     }
 
-    /** Any slot that this node owns. */
     public int anySlotOf(TargetNode primary) {
         return sharded ? Arrays.asList(bySlot).indexOf(byNode.get(primary.address())) : 0;
     }

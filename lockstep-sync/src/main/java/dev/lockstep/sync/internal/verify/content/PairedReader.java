@@ -23,7 +23,6 @@ import java.util.stream.IntStream;
 public record PairedReader(
         SideReader source, List<SideReader> merged, SideReader target, KeyMapping map, ExecutorService threads) {
 
-    /** A pair of results, from the source and from the target. */
     public record Both<T>(T source, T target) {}
 
     public List<Both<KeyState>> readStates(List<byte[]> keys) throws InterruptedException {

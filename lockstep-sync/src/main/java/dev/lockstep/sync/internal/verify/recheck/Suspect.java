@@ -69,7 +69,6 @@ public final class Suspect {
         return key;
     }
 
-    /** When the next read is due. */
     long nextReadNanos() {
         return nextReadNanos;
     }

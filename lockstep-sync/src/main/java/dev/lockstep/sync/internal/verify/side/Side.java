@@ -32,7 +32,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Side implements AutoCloseable {
 
-    /** A server in one of its databases. */
     private record ConnectionKey(NodeAddress address, int database) {}
 
     /**
@@ -180,7 +179,6 @@ public final class Side implements AutoCloseable {
                         .anyMatch(shard -> shard.name().equals(name));
     }
 
-    /** A connection to the current primary of a shard. */
     public ReadConnection primary(String shard, int database) throws InterruptedException {
         return connection(addressOf(shard), database);
     }

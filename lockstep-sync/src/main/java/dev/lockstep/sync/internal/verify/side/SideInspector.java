@@ -95,7 +95,6 @@ public final class SideInspector {
         return all;
     }
 
-    /** A section of INFO, from each primary. */
     public List<InfoText> info(String section) throws InterruptedException {
         return queryText("INFO", section).values().stream().map(InfoText::new).toList();
     }
