@@ -10,7 +10,6 @@ interface Calls extends AutoCloseable {
     /** Receives the reply of a call, or else its failure. */
     interface Callback extends BiConsumer<@Nullable String, @Nullable Throwable> {}
 
-    /** Blocks for the reply. */
     @Nullable
     String get(String key);
 

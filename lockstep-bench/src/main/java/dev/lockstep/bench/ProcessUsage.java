@@ -35,7 +35,6 @@ record ProcessUsage(long startMillis, long elapsedMillis, long cpuMillis, long p
         return peak.find() ? Long.parseLong(peak.group(1)) : 0;
     }
 
-    /** Finds the usage line in the output of a process. */
     static ProcessUsage parse(String output) {
         Matcher line = LINE.matcher(output);
         if (!line.find()) {

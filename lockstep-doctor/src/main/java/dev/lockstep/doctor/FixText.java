@@ -50,7 +50,6 @@ final class FixText {
         return this;
     }
 
-    /** Appends another fix. */
     FixText add(FixText other) {
         lines.addAll(other.lines);
         other.persistSteps.values().forEach(this::persist);

@@ -30,7 +30,6 @@ final class Peer extends ChannelInboundHandlerAdapter {
     private static final Logger LOG = LoggerFactory.getLogger(Peer.class);
     private static final long LINGER_SECONDS = 2;
 
-    /** The events of a socket. */
     interface Listener {
         /** The socket is connected, and its TLS handshake is complete. */
         void onOpen(Peer peer);

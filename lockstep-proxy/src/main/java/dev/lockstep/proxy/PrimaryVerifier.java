@@ -31,7 +31,6 @@ import org.jspecify.annotations.Nullable;
 final class PrimaryVerifier {
     private static final int HEARTBEATS_PER_ACCESS_CHECK = 5;
 
-    /** What all verifiers of a proxy share. */
     record Context(
             TopologyWatcher watcher,
             EventLoop loop,

@@ -34,7 +34,6 @@ final class SyncRateTracker {
 
     private final Map<String, ArrayDeque<Sample>> samples = new HashMap<>();
 
-    /** The progress of one shard at one moment. */
     private record Sample(Duration elapsed, SyncProgress.Lane progress) {
 
         /** Whether {@code next} is in the same phase and no counter has been reset, so that a rate can be computed. */

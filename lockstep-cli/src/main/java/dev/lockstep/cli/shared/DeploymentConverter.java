@@ -47,7 +47,6 @@ public final class DeploymentConverter implements ITypeConverter<Deployment> {
         }
     }
 
-    /** Reads the URI of the source. */
     public static final class ForSource implements ITypeConverter<Deployment> {
         @Override
         public Deployment convert(String uri) {
@@ -55,7 +54,6 @@ public final class DeploymentConverter implements ITypeConverter<Deployment> {
         }
     }
 
-    /** Reads the URI of the target. */
     public static final class ForTarget implements ITypeConverter<Deployment> {
         @Override
         public Deployment convert(String uri) {

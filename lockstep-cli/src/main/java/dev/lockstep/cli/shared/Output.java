@@ -83,7 +83,6 @@ public final class Output {
         return color;
     }
 
-    /** Whether the user has asked for {@code --json}. */
     public boolean isJson() {
         return json;
     }

@@ -33,7 +33,6 @@ public final class Batched<K, V, T> implements RedisCommand<K, V, T>, Waited {
 
     private final RedisCommand<K, V, T> command;
     private final Runnable onCompleted;
-    /** Whether the command has completed. */
     private volatile boolean notified;
 
     private volatile boolean cancelled;

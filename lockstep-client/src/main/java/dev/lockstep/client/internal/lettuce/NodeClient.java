@@ -31,7 +31,6 @@ public final class NodeClient implements AutoCloseable {
         client.setOptions(options);
     }
 
-    /** See {@link LentClient#applyTimeouts}. */
     public void applyTimeouts(Deployment deployment) {
         client.applyTimeouts(deployment);
     }

@@ -37,7 +37,6 @@ public final class PubSubClient implements AutoCloseable {
         client.setOptions(options);
     }
 
-    /** See {@link LentClient#applyTimeouts}. */
     public void applyTimeouts(Deployment deployment) {
         client.applyTimeouts(deployment);
     }

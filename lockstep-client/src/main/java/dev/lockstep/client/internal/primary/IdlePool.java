@@ -33,7 +33,6 @@ public final class IdlePool<T> {
         this.closer = closer;
     }
 
-    /** Closes the connection if the pool is full or closed. */
     public void offer(T connection, long idleSinceNanos) {
         if (size.incrementAndGet() > MAX_SIZE) {
             size.decrementAndGet();

@@ -78,7 +78,6 @@ final class SlotRoutes {
         return entries.length();
     }
 
-    /** The shards of the latest topology. */
     List<ShardRoute> shards() {
         return shards;
     }

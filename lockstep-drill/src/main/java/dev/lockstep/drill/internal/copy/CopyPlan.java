@@ -311,7 +311,6 @@ record CopyPlan(
         return restrictions == null || restrictions.allowsPause();
     }
 
-    /** Whether any of the faults has this trait. */
     boolean has(Trait trait) {
         return faults.stream().anyMatch(planned -> planned.has(trait));
     }

@@ -342,7 +342,6 @@ final class CopyWriter implements AutoCloseable {
         batchPermit.acquire();
     }
 
-    /** Resumes after {@link #pause}. */
     void resume() {
         batchPermit.release();
     }

@@ -138,7 +138,6 @@ record CacheUnderTest(
         return "plain Lettuce, timeout " + Formats.duration(CacheAsideAdapter.TIMEOUT);
     }
 
-    /** The prefix of the cache's keys. */
     String prefix() {
         return name.replace(' ', '-');
     }

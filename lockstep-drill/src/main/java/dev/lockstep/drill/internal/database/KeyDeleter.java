@@ -15,7 +15,6 @@ final class KeyDeleter implements DrillRunner.Resource {
     private final Thread thread;
     private volatile boolean stopped;
 
-    /** @param prefixes the key prefix of each cache */
     KeyDeleter(String redisUri, List<String> prefixes, DatabaseWorkload workload, LongSupplier nanoClock) {
         connections = LettuceConnections.open(redisUri, CacheAsideAdapter.TIMEOUT, ClientResources.create());
         thread = Daemons.create("drill-meddler", () -> {
@@ -40,7 +39,6 @@ final class KeyDeleter implements DrillRunner.Resource {
         thread.start();
     }
 
-    /** Returns when the deleting has stopped. */
     void stop() throws InterruptedException {
         stopped = true;
         thread.join();

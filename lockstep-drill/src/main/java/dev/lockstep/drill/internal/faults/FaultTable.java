@@ -88,7 +88,6 @@ public final class FaultTable {
         CLIENT_DRILL_ONLY
     }
 
-    /** How a fault begins and is healed. */
     interface Action {
         /**
          * Injects the fault, and returns the action that heals it. This runs on the drill's own thread, so pass slow work to

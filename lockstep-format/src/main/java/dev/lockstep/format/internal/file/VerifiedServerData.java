@@ -37,7 +37,6 @@ public final class VerifiedServerData implements AutoCloseable {
     private long intactBytes;
     private long maxCommandBytes;
 
-    /** Receives the progress of the read. */
     public interface Progress {
         void onBytesRead(long bytes) throws InterruptedException;
 

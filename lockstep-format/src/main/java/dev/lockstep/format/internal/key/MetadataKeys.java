@@ -38,7 +38,6 @@ public record MetadataKeys(String name) {
         return !name.isEmpty();
     }
 
-    /** The prefix of this copy's keys. */
     public String prefix() {
         return isNamed() ? PREFIX + name + ":" : PREFIX;
     }

@@ -20,7 +20,6 @@ public final class ConvertedValue {
             "Some source keys are protected from eviction with BLESS, but the target does not support BLESS."
                     + " The keys are copied without this protection";
 
-    /** Receives the commands that build a value. */
     public interface CommandSink {
         void accept(List<byte[]> args) throws InterruptedException, RetryLaterException;
     }

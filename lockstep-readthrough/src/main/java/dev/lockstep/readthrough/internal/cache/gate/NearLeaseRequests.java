@@ -77,7 +77,6 @@ final class NearLeaseRequests {
         return next;
     }
 
-    /** Whether this process has never written a lease. */
     boolean hasWrittenNone() {
         return ownRevisions.isEmpty();
     }

@@ -126,7 +126,6 @@ public record GateState(List<SlotEpoch> epochs, List<NearLease> leases, List<Run
         return lease == null ? 0 : lease.millis();
     }
 
-    /** Replaces the lease of a cache. */
     public GateState withLease(NearLease lease) {
         List<NearLease> result = new ArrayList<>(leases);
         result.removeIf(old -> old.leaseId() == lease.leaseId());

@@ -86,7 +86,6 @@ public final class ReplicaLoadHandler {
         return true;
     }
 
-    /** Records a connection to the primary. */
     void onPrimaryFound() {
         if (mode != Mode.PRIMARY_FOUND && leaveReplicaMode()) {
             clearCache.run();

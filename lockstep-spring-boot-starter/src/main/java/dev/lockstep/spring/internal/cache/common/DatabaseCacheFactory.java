@@ -5,7 +5,6 @@ import org.springframework.cache.Cache;
 /** Creates the database caches. The bean exists only if {@code lockstep.cache.*} configures some. */
 public interface DatabaseCacheFactory {
 
-    /** The configured cache names and patterns. */
     CacheNames names();
 
     /**

@@ -25,7 +25,6 @@ public record WriterParts(
         ClearStrategy clearStrategy) {
     /* Since Spring Data 4, the writer is asynchronous by default, so a failed write goes unnoticed. */
 
-    /** How a writer empties a cache. */
     public enum ClearStrategy {
         /** By KEYS, which blocks the server. Lockstep uses SCAN and UNLINK instead. */
         KEYS,

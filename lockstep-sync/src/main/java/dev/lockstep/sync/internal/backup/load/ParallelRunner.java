@@ -31,7 +31,6 @@ record ParallelRunner(int maxThreads) {
 
     private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
 
-    /** The work of one thread. */
     interface Job<T> {
         /** @param items yields the items that no other thread has taken */
         void run(Iterable<T> items, ProgressSink progress) throws RetryLaterException, InterruptedException;
@@ -102,7 +101,6 @@ record ParallelRunner(int maxThreads) {
         }
     }
 
-    /** The threads of one run. */
     private static final class Workers<T> implements ProgressSink {
         private final Queue<T> remaining;
         private final List<Thread> threads = new ArrayList<>();
