@@ -47,8 +47,6 @@ public final class MomentSelector {
 
     /** The backup lacks the moment, and a salvage may stand in for it. */
     private static final class MomentMissingException extends Exception {
-        private static final long serialVersionUID = 1;
-
         MomentMissingException(String message) {
             super(message);
         }

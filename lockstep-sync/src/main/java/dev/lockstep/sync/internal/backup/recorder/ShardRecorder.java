@@ -518,8 +518,6 @@ final class ShardRecorder {
 
     /** A file of the run fails its checksum, so the run cannot be continued. */
     private static final class DamagedRunException extends IOException {
-        private static final long serialVersionUID = 1;
-
         DamagedRunException(String message) {
             super(message);
         }

@@ -4,8 +4,6 @@ import java.io.IOException;
 
 /** The rest of a snapshot will not arrive. The disk is not at fault. */
 public final class SnapshotAbandonedException extends IOException {
-    private static final long serialVersionUID = 1L;
-
     SnapshotAbandonedException(String reason) {
         super("The snapshot was discarded: " + reason);
     }
