@@ -10,6 +10,7 @@ import dev.lockstep.format.internal.file.VerifiedFile;
 import dev.lockstep.format.internal.file.VerifiedServerData;
 import dev.lockstep.format.internal.rdb.RdbSplitter;
 import dev.lockstep.format.internal.rdb.SnapshotMetadata;
+import dev.lockstep.sync.internal.transfer.spool.Disk;
 import dev.lockstep.topology.internal.FileText;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -109,7 +110,7 @@ public final class AofFolderWriter {
                 // These records crash a Valkey that is no cluster node. A checksum of zero means "not computed".
                 copyRange(from, 0, facts.importRecordsStart(), out, progress);
                 copyRange(from, facts.importRecordsEnd(), from.snapshotEnd() - Long.BYTES, out, progress);
-                PrivateFiles.write(out, ByteBuffer.allocate(Long.BYTES));
+                Disk.write(out, ByteBuffer.allocate(Long.BYTES));
             }
             out.force(true);
         }
@@ -122,7 +123,7 @@ public final class AofFolderWriter {
         ByteBuffer chunk = ByteBuffer.allocate(CHUNK_BYTES);
         for (long position = start; position < end; position += chunk.limit()) {
             from.file().readFully(position, chunk.clear().limit((int) Math.min(CHUNK_BYTES, end - position)));
-            PrivateFiles.write(out, chunk.flip());
+            Disk.write(out, chunk.flip());
             progress.onBytesRead(chunk.limit());
         }
     }
@@ -181,7 +182,7 @@ public final class AofFolderWriter {
         }
 
         void flush() throws IOException {
-            PrivateFiles.write(channel, buffer.nioBuffer());
+            Disk.write(channel, buffer.nioBuffer());
             buffer.clear();
         }
     }

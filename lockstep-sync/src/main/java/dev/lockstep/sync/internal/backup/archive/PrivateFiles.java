@@ -7,7 +7,6 @@ import dev.lockstep.topology.internal.AtomicRename;
 import dev.lockstep.topology.internal.FolderLock;
 import dev.lockstep.topology.internal.OwnerOnly;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystemException;
@@ -95,16 +94,10 @@ final class PrivateFiles {
     static void replaceAtomically(Path file, String text) throws IOException {
         Path tempFile = tempPath(file);
         try (FileChannel channel = create(tempFile)) {
-            write(channel, StandardCharsets.UTF_8.encode(text));
+            Disk.write(channel, StandardCharsets.UTF_8.encode(text));
             channel.force(true);
         }
         rename(tempFile, file);
-    }
-
-    static void write(FileChannel channel, ByteBuffer bytes) throws IOException {
-        while (bytes.hasRemaining()) {
-            channel.write(bytes);
-        }
     }
 
     static void rename(Path from, Path to) throws IOException {

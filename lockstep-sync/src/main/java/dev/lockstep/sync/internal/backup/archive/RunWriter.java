@@ -7,6 +7,7 @@ import dev.lockstep.format.internal.failure.StreamStopsException;
 import dev.lockstep.format.internal.file.DataFile;
 import dev.lockstep.format.internal.file.ServerFiles;
 import dev.lockstep.format.internal.rdb.SnapshotBytes;
+import dev.lockstep.sync.internal.transfer.spool.Disk;
 import dev.lockstep.sync.internal.transfer.spool.StreamStart;
 import dev.lockstep.topology.Position;
 import io.netty.buffer.ByteBuf;
@@ -48,8 +49,6 @@ public final class RunWriter implements AutoCloseable {
 
     private static final int CHUNK_BYTES = 256 << 10;
     private static final long MAX_INCREMENT_BYTES = 64 << 20;
-    private static final RespCommand MULTI = RespCommand.of("MULTI");
-    private static final RespCommand EXEC = RespCommand.of("EXEC");
 
     private final Path folder;
     /** Identifies this backup process in the names of the files that it writes. */
@@ -165,7 +164,7 @@ public final class RunWriter implements AutoCloseable {
                     size += chunk.position();
                     hash.update(chunk.array(), 0, chunk.position());
                     crc.update(chunk.array(), 0, chunk.position());
-                    PrivateFiles.write(to, chunk.flip());
+                    Disk.write(to, chunk.flip());
                 }
                 to.force(true);
             }
@@ -278,13 +277,13 @@ public final class RunWriter implements AutoCloseable {
                 RespCommand.select(databaseInFile).writeTo(unitBuffer);
             }
             if (isFirst && unit.isTransaction()) {
-                MULTI.writeTo(unitBuffer);
+                RespCommand.MULTI.writeTo(unitBuffer);
             }
             command.writeTo(unitBuffer);
         }
         if (unitBuffer.isReadable()) {
             if (unit.isTransaction()) {
-                EXEC.writeTo(unitBuffer);
+                RespCommand.EXEC.writeTo(unitBuffer);
             }
             if (offsetInFile < 0 || offsetInFile + unitBuffer.readableBytes() != unit.endOffset()) {
                 writeBuffer.writeCharSequence(
@@ -322,7 +321,7 @@ public final class RunWriter implements AutoCloseable {
     }
 
     private void writeAndHash(FileChannel to, ByteBuffer data) throws IOException {
-        PrivateFiles.write(to, data.duplicate());
+        Disk.write(to, data.duplicate());
         digest.update(data.duplicate());
         crc.update(data.duplicate());
         incrementBytes += data.remaining();

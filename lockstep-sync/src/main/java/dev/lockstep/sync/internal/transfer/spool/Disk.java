@@ -1,14 +1,16 @@
 package dev.lockstep.sync.internal.transfer.spool;
 
+import dev.lockstep.topology.internal.AtomicRename;
 import dev.lockstep.topology.internal.OwnerOnly;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
-/** The disk operations of spools and backups that differ between operating systems. */
+/** The disk operations that spools, backups and the target's pin share. Some differ between operating systems. */
 public final class Disk {
 
     private Disk() {}
@@ -25,6 +27,24 @@ public final class Disk {
         try (FileChannel channel =
                 FileChannel.open(file, OwnerOnly.isPosix(file) ? StandardOpenOption.READ : StandardOpenOption.WRITE)) {
             channel.force(true);
+        }
+    }
+
+    /** Writes a file that only its owner can read under a temporary name, fsyncs it, and renames it over this one. */
+    public static void replaceAtomically(Path file, ByteBuffer content) throws IOException {
+        Path draft = file.resolveSibling(file.getFileName() + ".tmp");
+        try (FileChannel channel = OwnerOnly.open(
+                draft, StandardOpenOption.CREATE, StandardOpenOption.TRUNCATE_EXISTING, StandardOpenOption.WRITE)) {
+            write(channel, content);
+            channel.force(true);
+        }
+        AtomicRename.rename(draft, file);
+    }
+
+    /** Writes all remaining bytes. */
+    public static void write(FileChannel channel, ByteBuffer bytes) throws IOException {
+        while (bytes.hasRemaining()) {
+            channel.write(bytes);
         }
     }
 

@@ -1,14 +1,9 @@
 package dev.lockstep.sync.internal.transfer.spool;
 
-import dev.lockstep.topology.internal.AtomicRename;
-import dev.lockstep.topology.internal.OwnerOnly;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
@@ -100,16 +95,7 @@ public record SpoolRecord(StreamStart origin, long snapshotBytes, String id, Lis
         lineage.forEach(section -> lines.add("history " + section.replicationId() + " " + section.from()));
         String content = String.join("\n", lines) + "\n";
         String text = content + "crc32c " + checksum(content) + "\n";
-        Path draft = folder.resolve(FILE + ".tmp");
-        try (FileChannel channel = OwnerOnly.open(
-                draft, StandardOpenOption.CREATE, StandardOpenOption.TRUNCATE_EXISTING, StandardOpenOption.WRITE)) {
-            ByteBuffer bytes = ByteBuffer.wrap(text.getBytes(StandardCharsets.US_ASCII));
-            while (bytes.hasRemaining()) {
-                channel.write(bytes);
-            }
-            channel.force(true);
-        }
-        AtomicRename.rename(draft, folder.resolve(FILE));
+        Disk.replaceAtomically(folder.resolve(FILE), StandardCharsets.US_ASCII.encode(text));
         Disk.forceDirectory(folder);
     }
 

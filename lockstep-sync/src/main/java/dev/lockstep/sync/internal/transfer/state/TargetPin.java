@@ -4,17 +4,14 @@ import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
-import dev.lockstep.topology.internal.AtomicRename;
+import dev.lockstep.sync.internal.transfer.spool.Disk;
 import dev.lockstep.topology.internal.FileText;
 import dev.lockstep.topology.internal.OwnerOnly;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Comparator;
@@ -190,17 +187,8 @@ public final class TargetPin {
     }
 
     private void write(TargetIdentity identity) throws IOException {
-        Path folder = OwnerOnly.createDirectories(options.spoolRoot.toAbsolutePath());
-        Path draft = folder.resolve(file.getFileName() + ".tmp");
-        ByteBuffer bytes =
-                StandardCharsets.UTF_8.encode(HEADER + "\n" + String.join("\n", new TreeSet<>(identity.ids())) + "\n");
-        try (FileChannel channel = OwnerOnly.open(
-                draft, StandardOpenOption.CREATE, StandardOpenOption.TRUNCATE_EXISTING, StandardOpenOption.WRITE)) {
-            while (bytes.hasRemaining()) {
-                channel.write(bytes);
-            }
-            channel.force(true);
-        }
-        AtomicRename.rename(draft, file);
+        OwnerOnly.createDirectories(options.spoolRoot.toAbsolutePath());
+        String text = HEADER + "\n" + String.join("\n", new TreeSet<>(identity.ids())) + "\n";
+        Disk.replaceAtomically(file, StandardCharsets.UTF_8.encode(text));
     }
 }
