@@ -45,11 +45,11 @@ public final class CommandExpiry {
             return List.of();
         }
         int[] keyIndexes = command.keyPositions().indexesOrEmpty(args);
-        int otherDatabase = EffectDecision.destinationDatabaseOf(command, args);
+        int writtenDatabase = EffectDecision.writtenDatabaseOf(command, args, database);
         List<DatabaseKey> keys = new ArrayList<>(1);
         boolean firstKeyIsOrigin = isTransferredBy(command) && keyIndexes.length > 1;
         for (int i = firstKeyIsOrigin ? 1 : 0; i < keyIndexes.length; i++) {
-            keys.add(DatabaseKey.of(otherDatabase < 0 ? database : otherDatabase, args.bytes(keyIndexes[i])));
+            keys.add(DatabaseKey.of(writtenDatabase, args.bytes(keyIndexes[i])));
         }
         return Collections.unmodifiableList(keys);
     }

@@ -83,9 +83,8 @@ public final class CommandFilter {
             case RELOCATED ->
                 filterRelocation(command, args, isSelected.test(keyIndexes[0]), isSelected.test(keyIndexes[1]));
             case DUPLICATED -> {
-                int destinationDatabase = EffectDecision.destinationDatabaseOf(command, args);
-                boolean destinationSelected = selection.selects(
-                        destinationDatabase < 0 ? database : destinationDatabase, args, keyIndexes[1]);
+                int destinationDatabase = EffectDecision.writtenDatabaseOf(command, args, database);
+                boolean destinationSelected = selection.selects(destinationDatabase, args, keyIndexes[1]);
                 yield filterTwoKeys(command, args, isSelected.test(keyIndexes[0]), destinationSelected, DROPPED, null);
             }
             case TRANSFERRED ->

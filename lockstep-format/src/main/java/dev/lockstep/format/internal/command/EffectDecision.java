@@ -189,6 +189,12 @@ public final class EffectDecision {
         return command;
     }
 
+    /** The database that a command writes to: the one that a MOVE or COPY names, or else the selected one. */
+    public static int writtenDatabaseOf(ReplicatedCommand command, RespCommand canonical, int selected) {
+        int destination = destinationDatabaseOf(command, canonical);
+        return destination < 0 ? selected : destination;
+    }
+
     /** The database that a MOVE or COPY names; -1 if there is none. */
     public static int destinationDatabaseOf(ReplicatedCommand command, RespCommand canonical) {
         return switch (command) {

@@ -5,6 +5,7 @@ import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.format.internal.key.Glob;
 import dev.lockstep.format.internal.key.KeyFilter;
 import dev.lockstep.format.internal.key.KeyMapping;
+import dev.lockstep.format.internal.key.KeyText;
 import dev.lockstep.format.internal.key.MetadataKeys;
 import dev.lockstep.format.internal.key.SlotSets;
 import dev.lockstep.format.internal.key.Staging;
@@ -14,7 +15,6 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collections;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -377,14 +377,6 @@ public record KeySelection(
 
     /** Writes separators, quotes and unprintable bytes as {@code %HH}. */
     private static String encodePattern(Glob pattern) {
-        StringBuilder text = new StringBuilder();
-        for (byte b : pattern.bytes()) {
-            if (b > ' ' && b < 0x7f && ",%'\"".indexOf(b) < 0) {
-                text.append((char) b);
-            } else {
-                text.append('%').append(HexFormat.of().toHexDigits(b));
-            }
-        }
-        return text.toString();
+        return KeyText.encode(pattern.bytes(), ",%'\"", "%");
     }
 }

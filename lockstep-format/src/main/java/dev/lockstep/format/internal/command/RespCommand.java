@@ -15,6 +15,12 @@ public final class RespCommand {
 
     public static final RespCommand MULTI = of("MULTI");
     public static final RespCommand EXEC = of("EXEC");
+    public static final RespCommand TIME = of("TIME");
+    public static final RespCommand INFO = of("INFO");
+    public static final RespCommand INFO_REPLICATION = of("INFO", "replication");
+    public static final RespCommand INFO_COMMANDSTATS = of("INFO", "commandstats");
+    public static final RespCommand INFO_KEYSPACE = of("INFO", "keyspace");
+    public static final RespCommand CLUSTER_NODES = of("CLUSTER", "NODES");
 
     private final byte[] data;
     /** Start and length of each argument, in pairs. */
@@ -70,6 +76,14 @@ public final class RespCommand {
 
     public static RespCommand select(int database) {
         return of("SELECT", Integer.toString(database));
+    }
+
+    public static RespCommand dump(byte[] key) {
+        return of(ascii("DUMP"), key);
+    }
+
+    public static RespCommand memoryUsage(byte[] key) {
+        return of(ascii("MEMORY"), ascii("USAGE"), key);
     }
 
     /** A RESTORE that replaces the key. The time is in milliseconds since 1970; 0 or less if the key does not expire. */

@@ -54,7 +54,7 @@ public final class KeyHashSet {
 
     /** Adds a key, if it belongs to the current partition. */
     public void add(int database, ByteBuffer key) {
-        computeHash(database, key);
+        hasher.hashKey(database, key);
         if (!isInCurrentPartition(hasher.high())) {
             return;
         }
@@ -92,7 +92,7 @@ public final class KeyHashSet {
     }
 
     public void remove(int database, ByteBuffer key) {
-        computeHash(database, key);
+        hasher.hashKey(database, key);
         containsZeroHash &= !isZero(hasher.high(), hasher.low());
         int index = findIndex(table, hasher.high(), hasher.low());
         if (isZero(table[index], table[index + 1])) {
@@ -130,12 +130,12 @@ public final class KeyHashSet {
 
     /** Whether a key belongs to the current partition, and was not added. */
     public boolean isKnownAbsent(int database, ByteBuffer key) {
-        computeHash(database, key);
+        hasher.hashKey(database, key);
         return isInCurrentPartition(hasher.high()) && !containsHash();
     }
 
     public boolean contains(int database, ByteBuffer key) {
-        computeHash(database, key);
+        hasher.hashKey(database, key);
         return containsHash();
     }
 
@@ -145,13 +145,6 @@ public final class KeyHashSet {
         }
         int index = findIndex(table, hasher.high(), hasher.low());
         return !isZero(table[index], table[index + 1]);
-    }
-
-    private void computeHash(int database, ByteBuffer key) {
-        hasher.reset();
-        hasher.add(database);
-        hasher.add(key);
-        hasher.finish();
     }
 
     private static boolean isZero(long high, long low) {

@@ -258,15 +258,7 @@ public final class KeyMapping {
 
     /** Writes separators, quotes and unprintable bytes as {@code \xHH}. */
     private static String escape(byte[] prefix) {
-        StringBuilder text = new StringBuilder();
-        for (byte b : prefix) {
-            if (b > ' ' && b < 0x7f && ",=\\'\"".indexOf(b) < 0) {
-                text.append((char) b);
-            } else {
-                text.append("\\x").append(HexFormat.of().toHexDigits(b));
-            }
-        }
-        return text.toString();
+        return KeyText.encode(prefix, ",=\\'\"", "\\x");
     }
 
     @Override

@@ -78,6 +78,19 @@ public final class KeyText {
         return quotable(Arrays.copyOf(text, end > 0 ? end : MAX_SHOWN_BYTES)) + "… (" + text.length + " bytes)";
     }
 
+    /** Writes spaces, unprintable bytes and the reserved characters as the marker and two hexadecimal digits. */
+    public static String encode(byte[] bytes, String reserved, String marker) {
+        StringBuilder text = new StringBuilder();
+        for (byte b : bytes) {
+            if (b > ' ' && b < 0x7f && reserved.indexOf(b) < 0) {
+                text.append((char) b);
+            } else {
+                text.append(marker).append(HexFormat.of().toHexDigits(b));
+            }
+        }
+        return text.toString();
+    }
+
     private static String quotable(byte[] text) {
         return of(text).replace("'", "\\x27");
     }

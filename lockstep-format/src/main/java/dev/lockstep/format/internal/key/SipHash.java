@@ -82,6 +82,14 @@ public final class SipHash {
         high = v0 ^ v1 ^ v2 ^ v3;
     }
 
+    /** Starts anew, and completes the hash of a key. */
+    public void hashKey(int database, ByteBuffer name) {
+        reset();
+        add(database);
+        add(name);
+        finish();
+    }
+
     /** The last eight bytes of the hash. */
     public long high() {
         return high;

@@ -10,9 +10,7 @@ import dev.lockstep.format.internal.file.VerifiedFile;
 import dev.lockstep.format.internal.file.VerifiedServerData;
 import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.format.internal.rdb.RdbSplitter;
-import dev.lockstep.format.internal.rdb.RdbString;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.HashSet;
 import java.util.List;
@@ -85,8 +83,7 @@ final class KeySample {
     }
 
     private static DatabaseKey currentKey(RdbSplitter snapshot) {
-        RdbString key = snapshot.key();
-        return new DatabaseKey(snapshot.db(), ByteBuffer.wrap(key.data(), key.from(), key.length()));
+        return new DatabaseKey(snapshot.db(), snapshot.key().view());
     }
 
     private void applyCommands(VerifiedFile file) throws IOException, InterruptedException {

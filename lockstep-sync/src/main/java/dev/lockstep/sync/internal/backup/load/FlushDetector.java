@@ -92,7 +92,7 @@ final class FlushDetector {
     private static Map<NodeAddress, FlushCounts> readCounts(TargetNodes primaries)
             throws RetryLaterException, InterruptedException {
         Map<NodeAddress, FlushCounts> flushes = new HashMap<>();
-        RespCommand info = RespCommand.of("INFO", "commandstats");
+        RespCommand info = RespCommand.INFO_COMMANDSTATS;
         List<ServerConnection> nodes = primaries.connections();
         List<CompletableFuture<Reply>> replies =
                 nodes.stream().map(node -> node.send(info)).toList();

@@ -90,10 +90,8 @@ interface KeyChangeVisitor {
                 onDelete(keyAt.apply(1));
                 onWrite(DatabaseKey.of(EffectDecision.destinationDatabaseOf(command, args), args.bytes(1)));
             }
-            case COPY -> {
-                int destinationDatabase = EffectDecision.destinationDatabaseOf(command, args);
-                onWrite(DatabaseKey.of(destinationDatabase < 0 ? database : destinationDatabase, args.bytes(2)));
-            }
+            case COPY ->
+                onWrite(DatabaseKey.of(EffectDecision.writtenDatabaseOf(command, args, database), args.bytes(2)));
             case EVAL, EVALSHA ->
                 OpaqueCommandForwarder.keysOfScript(args).forEach(name -> onWrite(DatabaseKey.of(database, name)));
             default ->

@@ -158,8 +158,7 @@ final class LoadExpiries {
     private void finalizeFields(KeyHashSet finalized, TargetNode primary, int database, List<byte[]> page)
             throws RetryLaterException, InterruptedException {
         ServerConnection node = primary.connection();
-        List<Reply> types = execute(
-                node,
+        List<Reply> types = node.callAllOrThrow(
                 page.stream().map(key -> RespCommand.of(ascii("TYPE"), key)).toList());
         List<HashCursor> cursors = IntStream.range(0, page.size())
                 .filter(i -> "hash".equals(types.get(i).string()))
@@ -177,12 +176,10 @@ final class LoadExpiries {
     private List<HashCursor> finalizeFieldPages(
             KeyHashSet finalized, ServerConnection node, int database, List<HashCursor> cursors)
             throws RetryLaterException, InterruptedException {
-        List<Reply> scanned = execute(
-                node,
-                cursors.stream()
-                        .map(page -> RespCommand.of("HSCAN", "", page.cursor, "COUNT", HSCAN_COUNT, "NOVALUES")
-                                .withArg(1, page.key))
-                        .toList());
+        List<Reply> scanned = node.callAllOrThrow(cursors.stream()
+                .map(page -> RespCommand.of("HSCAN", "", page.cursor, "COUNT", HSCAN_COUNT, "NOVALUES")
+                        .withArg(1, page.key))
+                .toList());
         List<HashCursor> next = new ArrayList<>();
         List<RespCommand> queries = new ArrayList<>();
         for (int i = 0; i < cursors.size(); i++) {
@@ -193,12 +190,12 @@ final class LoadExpiries {
             List<byte[]> names = page.keys();
             if (!names.isEmpty()) {
                 List<byte[]> args = new ArrayList<>(
-                        List.of(ascii("HPEXPIRETIME"), cursors.get(i).key, ascii("FIELDS"), ascii("" + names.size())));
+                        List.of(ascii("HPEXPIRETIME"), cursors.get(i).key, ascii("FIELDS"), ascii(names.size())));
                 args.addAll(names);
                 queries.add(RespCommand.of(args.toArray(byte[][]::new)));
             }
         }
-        List<Reply> replies = execute(node, queries);
+        List<Reply> replies = node.callAllOrThrow(queries);
         List<RespCommand> changes = new ArrayList<>();
         for (int i = 0; i < queries.size(); i++) {
             List<Reply> times = replies.get(i).elements();
@@ -216,17 +213,12 @@ final class LoadExpiries {
                 long realMillis =
                         realExpiryMillis(finalized, fieldTimes, -1 - database, keyAndField, provisionalMillis);
                 if (realMillis >= 0) {
-                    byte[] time = ascii(Long.toString(realMillis));
+                    byte[] time = ascii(realMillis);
                     changes.add(RespCommand.of(ascii("HPEXPIREAT"), key, time, ascii("FIELDS"), ascii("1"), name));
                 }
             }
         }
-        execute(node, changes);
+        node.callAllOrThrow(changes);
         return next;
-    }
-
-    private static List<Reply> execute(ServerConnection node, List<RespCommand> commands)
-            throws RetryLaterException, InterruptedException {
-        return node.callInDatabase(0, commands, error -> false);
     }
 }

@@ -29,7 +29,6 @@ final class LoadPermissions {
     private static final int MAX_QUEUED_BYTES = 256 << 10;
 
     private static final int MAX_ARG_BYTES = 4 << 10;
-    private static final RespCommand MULTI = RespCommand.of("MULTI");
 
     private final TargetAccess targetAccess;
     private final Consumer<String> warnings;
@@ -95,7 +94,7 @@ final class LoadPermissions {
         NodePermissions(TargetNode primary) throws RetryLaterException, InterruptedException {
             this.primary = primary;
             try (TargetNode separate = targetAccess.connectExtra(primary)) {
-                Reply reply = separate.connection().callOrError(MULTI);
+                Reply reply = separate.connection().callOrError(RespCommand.MULTI);
                 if (!(reply instanceof Reply.Failure)) {
                     reply = separate.connection().callOrError("EXEC");
                 }

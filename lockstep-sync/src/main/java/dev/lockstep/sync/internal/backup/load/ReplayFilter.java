@@ -56,8 +56,7 @@ final class ReplayFilter {
     /** The last key that a command on keys writes. */
     static DatabaseKey outputOf(ReplicatedCommand command, int database, RespCommand args) {
         int[] writtenIndexes = command.writtenKeyIndexes(args);
-        int otherDatabase = EffectDecision.destinationDatabaseOf(command, args);
-        return DatabaseKey.of(
-                otherDatabase < 0 ? database : otherDatabase, args.bytes(writtenIndexes[writtenIndexes.length - 1]));
+        int writtenDatabase = EffectDecision.writtenDatabaseOf(command, args, database);
+        return DatabaseKey.of(writtenDatabase, args.bytes(writtenIndexes[writtenIndexes.length - 1]));
     }
 }

@@ -135,7 +135,7 @@ final class StagedKeys {
     }
 
     private static RespCommand move(byte[] stagedName, int database) {
-        return RespCommand.of(ascii("MOVE"), stagedName, ascii(Integer.toString(database)));
+        return RespCommand.of(ascii("MOVE"), stagedName, ascii(database));
     }
 
     private static RespCommand unlink(byte[] stagedName) {

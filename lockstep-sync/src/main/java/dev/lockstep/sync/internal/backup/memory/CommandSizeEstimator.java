@@ -63,9 +63,7 @@ final class CommandSizeEstimator {
         }
         byte[] key = args.bytes(keyIndexes[0]);
         byte[] lastKey = keyIndexes.length == 1 ? key : args.bytes(keyIndexes[keyIndexes.length - 1]);
-        // Negative unless the command writes to another database, as MOVE and COPY can.
-        int destinationDatabase = EffectDecision.destinationDatabaseOf(command, args);
-        int lastDatabase = destinationDatabase < 0 ? database : destinationDatabase;
+        int lastDatabase = EffectDecision.writtenDatabaseOf(command, args, database);
         switch (command) {
             case DEL, UNLINK -> Arrays.stream(keyIndexes).forEach(keyIndex -> remove(database, args.bytes(keyIndex)));
             case SET, MSET, MSETEX -> {

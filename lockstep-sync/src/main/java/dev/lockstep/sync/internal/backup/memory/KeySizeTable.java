@@ -164,10 +164,7 @@ final class KeySizeTable {
     }
 
     private long hashOf(int database, byte[] name) {
-        hasher.reset();
-        hasher.add(database);
-        hasher.add(ByteBuffer.wrap(name));
-        hasher.finish();
+        hasher.hashKey(database, ByteBuffer.wrap(name));
         return hasher.low();
     }
 }

@@ -211,9 +211,9 @@ public final class MemoryGuard implements WriteAdmission {
     /** Returns the current size of the destination key, which the command frees by overwriting it. */
     private static long replacedBytes(TargetNode primary, int database, ReplicatedCommand command, RespCommand args)
             throws RetryLaterException, InterruptedException {
-        int otherDatabase = EffectDecision.destinationDatabaseOf(command, args);
+        int writtenDatabase = EffectDecision.writtenDatabaseOf(command, args, database);
         byte[] destination = args.bytes(command.writtenKeyIndexes(args)[0]);
-        return memoryUsage(primary, otherDatabase < 0 ? database : otherDatabase, List.of(destination))[0];
+        return memoryUsage(primary, writtenDatabase, List.of(destination))[0];
     }
 
     private static long[] memoryUsage(TargetNode primary, int database, List<byte[]> keys)

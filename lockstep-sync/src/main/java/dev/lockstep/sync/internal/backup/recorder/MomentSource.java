@@ -30,8 +30,6 @@ import org.jspecify.annotations.Nullable;
 final class MomentSource implements AutoCloseable {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
-    private static final RespCommand INFO = RespCommand.of("INFO");
-    private static final RespCommand EXEC = RespCommand.of("EXEC");
     private static final int MAX_ATTEMPTS_DURING_MIGRATION = 3;
     private static final int NO_PAUSE = 0;
     /** How much longer than a round trip writes are paused, in successive attempts. */
@@ -149,7 +147,7 @@ final class MomentSource implements AutoCloseable {
                 if (pauseMillis > 0) {
                     primaries.get(i).await(pauseReplies.get(i), pause);
                 }
-                replies.add(primaries.get(i).await(queryReplies.get(i), sharded ? EXEC : INFO));
+                replies.add(primaries.get(i).await(queryReplies.get(i), sharded ? RespCommand.EXEC : RespCommand.INFO));
             }
         } catch (RetryLaterException e) {
             close();
@@ -179,13 +177,13 @@ final class MomentSource implements AutoCloseable {
 
     private CompletableFuture<Reply> sendQuery(ServerConnection node) {
         if (!sharded) {
-            return node.send(INFO);
+            return node.send(RespCommand.INFO);
         }
-        node.send(RespCommand.of("MULTI"));
-        node.send(INFO);
-        node.send(RespCommand.of("CLUSTER", "NODES"));
-        node.send(RespCommand.of("INFO", "commandstats"));
-        return node.send(EXEC);
+        node.send(RespCommand.MULTI);
+        node.send(RespCommand.INFO);
+        node.send(RespCommand.CLUSTER_NODES);
+        node.send(RespCommand.INFO_COMMANDSTATS);
+        return node.send(RespCommand.EXEC);
     }
 
     /** @param replies the replies to INFO and, in a cluster, to CLUSTER NODES and INFO commandstats */

@@ -196,7 +196,7 @@ public final class ForeignWrites {
         Map<String, Map<String, Long>> byRunId = new HashMap<>();
         for (ServerConnection node : target.connections()) {
             List<Reply> replies =
-                    node.callAll(List.of(RespCommand.of("INFO", "server"), RespCommand.of("INFO", "commandstats")));
+                    node.callAll(List.of(RespCommand.of("INFO", "server"), RespCommand.INFO_COMMANDSTATS));
             String runId = replies.get(0).info().field("run_id");
             Map<String, Long> calls = CommandStats.calls(replies.get(1).info().text());
             if (runId != null && runId.matches("\\w+") && !calls.isEmpty()) {

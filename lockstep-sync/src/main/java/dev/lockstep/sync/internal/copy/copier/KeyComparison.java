@@ -1,7 +1,5 @@
 package dev.lockstep.sync.internal.copy.copier;
 
-import static dev.lockstep.format.internal.command.Resp.ascii;
-
 import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.DatabaseKey;
@@ -114,8 +112,8 @@ final class KeyComparison {
 
     private void compareValues(ServerConnection target, int sourceDatabase, List<DatabaseKey> keys)
             throws RetryLaterException, InterruptedException {
-        List<Reply> sourceSizes = askSource(sourceDatabase, keys, KeyComparison::memoryUsage);
-        List<Reply> targetSizes = askTarget(target, keys, KeyComparison::memoryUsage);
+        List<Reply> sourceSizes = askSource(sourceDatabase, keys, RespCommand::memoryUsage);
+        List<Reply> targetSizes = askTarget(target, keys, RespCommand::memoryUsage);
         List<DatabaseKey> batch = new ArrayList<>();
         long batchBytes = 0;
         for (int i = 0; i < keys.size(); i++) {
@@ -136,8 +134,8 @@ final class KeyComparison {
 
     private void compareBatch(ServerConnection target, int sourceDatabase, List<DatabaseKey> keys)
             throws RetryLaterException, InterruptedException {
-        List<Reply> sourceValues = askSource(sourceDatabase, keys, KeyComparison::dump);
-        List<Reply> targetValues = askTarget(target, keys, KeyComparison::dump);
+        List<Reply> sourceValues = askSource(sourceDatabase, keys, RespCommand::dump);
+        List<Reply> targetValues = askTarget(target, keys, RespCommand::dump);
         for (int i = 0; i < keys.size(); i++) {
             byte[] atSource = sourceValues.get(i).bytes();
             byte[] atTarget = targetValues.get(i).bytes();
@@ -162,13 +160,5 @@ final class KeyComparison {
                 ? List.of()
                 : target.callAll(
                         keys.stream().map(key -> command.apply(key.bytes())).toList());
-    }
-
-    private static RespCommand memoryUsage(byte[] key) {
-        return RespCommand.of(ascii("MEMORY"), ascii("USAGE"), key);
-    }
-
-    private static RespCommand dump(byte[] key) {
-        return RespCommand.of(ascii("DUMP"), key);
     }
 }

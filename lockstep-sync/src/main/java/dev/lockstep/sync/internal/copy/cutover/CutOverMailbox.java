@@ -63,7 +63,7 @@ final class CutOverMailbox implements AutoCloseable {
     /** Null if there is none. */
     @Nullable
     CutOverRequest readRequest() throws RetryLaterException, InterruptedException {
-        String text = connection().call("GET", requestKey).string();
+        String text = connection().get(requestKey);
         return text == null ? null : parse(requestKey, text, CutOverRequest::fromProperties);
     }
 
@@ -94,8 +94,7 @@ final class CutOverMailbox implements AutoCloseable {
     @Nullable
     ReceivedStatus readStatus(String requestId) throws RetryLaterException, InterruptedException {
         List<RespCommand> reads = List.of(RespCommand.of("GET", statusKey), RespCommand.of("PTTL", statusKey));
-        // The last argument means that no error reply is tolerated.
-        List<Reply> replies = connection().callInDatabase(0, reads, error -> false);
+        List<Reply> replies = connection().callAllOrThrow(reads);
         String text = replies.get(0).string();
         CutOverStatus status = text == null ? null : parse(statusKey, text, CutOverStatus::fromProperties);
         if (status == null || !status.requestId().equals(requestId)) {

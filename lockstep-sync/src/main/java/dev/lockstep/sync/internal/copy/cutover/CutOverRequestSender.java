@@ -175,9 +175,7 @@ public final class CutOverRequestSender implements AutoCloseable {
     }
 
     private @Nullable String readLeaseOwner(Member member) throws RetryLaterException, InterruptedException {
-        return mailbox.connection()
-                .call("GET", new MemberKeys(metadataKeys, member).leaseOwnerKey())
-                .string();
+        return mailbox.connection().get(new MemberKeys(metadataKeys, member).leaseOwnerKey());
     }
 
     private String requireLeaseOwner(Member member) throws RetryLaterException, InterruptedException {

@@ -17,7 +17,6 @@ final class ForeignPauseDetector {
      * only if no pause was active when this object was created, and every CLIENT PAUSE since came from this process. Where that cannot be
      * determined, as on Redis 6.2, the short pause is left to expire. */
 
-    static final RespCommand INFO_COMMANDSTATS = RespCommand.of("INFO", "commandstats");
     private static final String PAUSE = "client|pause";
     private static final String UNPAUSE = "client|unpause";
     private static final Duration WRITE_PROBE_TIMEOUT = Duration.ofSeconds(2);
@@ -34,7 +33,7 @@ final class ForeignPauseDetector {
     /** @param slot one that the primary serves */
     static ForeignPauseDetector create(ServerAccess source, ServerConnection primary, int slot)
             throws RetryLaterException, InterruptedException {
-        Map<String, Long> calls = callCounts(primary.callOrError(INFO_COMMANDSTATS));
+        Map<String, Long> calls = callCounts(primary.callOrError(RespCommand.INFO_COMMANDSTATS));
         boolean countsPauses = calls.keySet().stream().anyMatch(name -> name.startsWith("client|"));
         long pauses = calls.getOrDefault(PAUSE, 0L);
         return new ForeignPauseDetector(pauses, countsPauses && (pauses == 0 || acceptsWrites(source, primary, slot)));
@@ -56,12 +55,12 @@ final class ForeignPauseDetector {
         }
     }
 
-    /** Whether only this process has paused the primary, by its reply to {@link #INFO_COMMANDSTATS}. */
+    /** Whether only this process has paused the primary, by its reply to INFO commandstats. */
     boolean isOnlyPauser(Reply counters) {
         return wasKnownUnpaused && callCounts(counters).getOrDefault(PAUSE, 0L) - initialPauseCount == ownPauses.get();
     }
 
-    /** How often any client has ended a pause, by a reply to {@link #INFO_COMMANDSTATS}. */
+    /** How often any client has ended a pause, by a reply to INFO commandstats. */
     static long unpauseCount(Reply counters) {
         return callCounts(counters).getOrDefault(UNPAUSE, 0L);
     }

@@ -21,8 +21,6 @@ final class SentinelFailoverGuard implements AutoCloseable {
     /* Sentinels promote the replica first, and demote the former primary up to ten seconds later. Both accept writes meanwhile, but a
      * cut-over pauses or monitors only one. That node shows no sign of the failover, so the sentinels and the other nodes are queried. */
 
-    private static final RespCommand INFO_REPLICATION = RespCommand.of("INFO", "replication");
-
     private final ServerAccess source;
     private final Sentinels sentinels = new Sentinels();
     private final List<ServerConnection> nodes = new ArrayList<>();
@@ -64,14 +62,14 @@ final class SentinelFailoverGuard implements AutoCloseable {
         Map<ServerConnection, CompletableFuture<Reply>> pendingReplies = new LinkedHashMap<>();
         allConnections()
                 .forEach(server -> pendingReplies.put(
-                        server, server.send(nodes.contains(server) ? INFO_REPLICATION : sentinelMaster)));
+                        server, server.send(nodes.contains(server) ? RespCommand.INFO_REPLICATION : sentinelMaster)));
         List<NodeAddress> primaries = new ArrayList<>();
         for (Map.Entry<ServerConnection, CompletableFuture<Reply>> entry : pendingReplies.entrySet()) {
             ServerConnection server = entry.getKey();
             try {
                 // The command argument only labels errors. A data node replies with its role, and a sentinel with
                 // flags.
-                Reply reply = server.awaitOrError(entry.getValue(), INFO_REPLICATION);
+                Reply reply = server.awaitOrError(entry.getValue(), RespCommand.INFO_REPLICATION);
                 if ("master".equals(reply.info().field("role"))) {
                     primaries.add(server.node());
                 } else if (String.valueOf(reply.field("flags").string()).contains("failover_in_progress")) {

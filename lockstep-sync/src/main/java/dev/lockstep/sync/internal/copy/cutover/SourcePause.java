@@ -47,9 +47,7 @@ final class SourcePause implements AutoCloseable {
     /** The replication position of a shard's primary. If the server hides it, the run ID and offset 0 are used instead. */
     record PrimaryPosition(String shard, NodeAddress node, String replicationId, long offset) {
 
-        static final RespCommand INFO = RespCommand.of("INFO");
-
-        /** @param info the node's reply to {@link #INFO} */
+        /** @param info the node's reply to INFO */
         static PrimaryPosition of(String shard, NodeAddress node, Reply info) throws RetryLaterException {
             Standing replicationStatus = Standing.of(info.string());
             if (replicationStatus.reportedRole() != Role.PRIMARY) {
@@ -289,7 +287,7 @@ final class SourcePause implements AutoCloseable {
     }
 
     private List<PrimaryPosition> readPositions() throws RetryLaterException, InterruptedException {
-        List<Sent> infos = sendAll(PrimaryPosition.INFO);
+        List<Sent> infos = sendAll(RespCommand.INFO);
         if (usesClientPause) {
             requirePaused();
         }
@@ -301,7 +299,7 @@ final class SourcePause implements AutoCloseable {
     }
 
     private void requirePaused() throws RetryLaterException, InterruptedException {
-        for (Sent sent : sendAll(ForeignPauseDetector.INFO_COMMANDSTATS)) {
+        for (Sent sent : sendAll(RespCommand.INFO_COMMANDSTATS)) {
             PausedPrimary paused = sent.paused;
             long unpauseCount = ForeignPauseDetector.unpauseCount(sent.await());
             if (paused.unpauseCount >= 0 && unpauseCount > paused.unpauseCount) {
@@ -438,7 +436,7 @@ final class SourcePause implements AutoCloseable {
     private boolean unpause() {
         boolean interrupted = false;
         List<String> stillPaused = new ArrayList<>();
-        for (Sent counters : sendAll(ForeignPauseDetector.INFO_COMMANDSTATS)) {
+        for (Sent counters : sendAll(RespCommand.INFO_COMMANDSTATS)) {
             String node = counters.paused.connection.node().toString();
             try {
                 if (!unpause(counters.paused, counters.reply)) {
@@ -463,7 +461,7 @@ final class SourcePause implements AutoCloseable {
             return unpause(paused, paused.connection, counters);
         } catch (RetryLaterException lost) {
             try (ServerConnection newConnection = source.probe(paused.connection.node(), TIMEOUT)) {
-                return unpause(paused, newConnection, newConnection.send(ForeignPauseDetector.INFO_COMMANDSTATS));
+                return unpause(paused, newConnection, newConnection.send(RespCommand.INFO_COMMANDSTATS));
             } catch (RetryLaterException e) {
                 return false;
             }
@@ -473,7 +471,7 @@ final class SourcePause implements AutoCloseable {
     private static boolean unpause(PausedPrimary paused, ServerConnection node, CompletableFuture<Reply> counters)
             throws RetryLaterException, InterruptedException {
         return Objects.requireNonNull(paused.foreignPauses)
-                        .isOnlyPauser(node.awaitOrError(counters, ForeignPauseDetector.INFO_COMMANDSTATS))
+                        .isOnlyPauser(node.awaitOrError(counters, RespCommand.INFO_COMMANDSTATS))
                 && node.callOrError(UNPAUSE) instanceof Reply.Status;
     }
 }

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.copy.keywise;
 
 import dev.lockstep.format.internal.command.KeySelection;
+import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.copy.keywise.CommandCounts.Unreported;
@@ -165,7 +166,7 @@ final class ChangeTracker implements AutoCloseable {
                         .allMatch(ChangeDetection::sendsAllEvents)) {
             throw new RetryLaterException(Message.of("sync.source.events-disabled"));
         }
-        List<Reply> infos = source.executeOnAll(CommandCounts.INFO);
+        List<Reply> infos = source.executeOnAll(RespCommand.INFO_COMMANDSTATS);
         Set<Unreported> unreported = new HashSet<>();
         for (int i = 0; i < infos.size(); i++) {
             CommandCounts current = CommandCounts.of(infos.get(i));

@@ -1,6 +1,5 @@
 package dev.lockstep.sync.internal.copy.keywise;
 
-import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.sync.internal.transfer.server.CommandStats;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.source.ChangeDetection;
@@ -16,8 +15,6 @@ import java.util.Set;
  * @param calls by command name, such as {@code xack} or {@code xgroup|create}; empty if the server has no statistics
  */
 record CommandCounts(Map<String, Long> calls) {
-
-    static final RespCommand INFO = RespCommand.of("INFO", "commandstats");
 
     /** Any other stream command, including future ones, may change a consumer group without a notification. */
     private static final Set<String> HARMLESS_TO_GROUPS =

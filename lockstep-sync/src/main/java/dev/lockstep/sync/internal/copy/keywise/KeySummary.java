@@ -55,12 +55,7 @@ record KeySummary(@Nullable Long digest, int maxPending, long bytes) {
     private static RespCommand summaryCommand(DatabaseKey key, boolean isStream, int count) {
         return isStream
                 ? RespCommand.of(
-                        ascii("XINFO"),
-                        ascii("STREAM"),
-                        key.bytes(),
-                        ascii("FULL"),
-                        ascii("COUNT"),
-                        ascii(Integer.toString(count)))
+                        ascii("XINFO"), ascii("STREAM"), key.bytes(), ascii("FULL"), ascii("COUNT"), ascii(count))
                 : RespCommand.of(ascii("GETRANGE"), key.bytes(), ascii("0"), ascii(LAST_BYTE_OF_HEADER));
     }
 

@@ -87,7 +87,7 @@ final class KeywiseRecords {
     /** Must precede the session's first write. It waits until the target's replicas have the records too. */
     void writeInitial(SourcePrimaries primaries, TargetNodes target, TargetStore store)
             throws RetryLaterException, InterruptedException {
-        List<Reply> infos = primaries.executeOnAll(RespCommand.of("INFO", "replication"));
+        List<Reply> infos = primaries.executeOnAll(RespCommand.INFO_REPLICATION);
         for (int i = 0; i < infos.size(); i++) {
             String replicationId = infos.get(i).info().field("master_replid");
             store.write(newRecord(

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.copy.keywise;
 
+import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.copy.keywise.SourcePrimaries.Primary;
 import dev.lockstep.sync.internal.copy.keywise.SourcePrimaries.Request;
@@ -26,7 +27,7 @@ final class ReadTimer {
         List<Request> statsRequests = reads.stream()
                 .map(Request::primary)
                 .distinct()
-                .map(primary -> new Request(primary, 0, List.of(CommandCounts.INFO)))
+                .map(primary -> new Request(primary, 0, List.of(RespCommand.INFO_COMMANDSTATS)))
                 .toList();
         List<Request> requests = new ArrayList<>(statsRequests);
         requests.addAll(reads);

@@ -44,10 +44,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class SourcePrimaries implements AutoCloseable {
 
-    private static final RespCommand ROLE = RespCommand.of("INFO", "replication");
-    private static final RespCommand ROLE_AND_RUN_ID = RespCommand.of("INFO");
-    private static final RespCommand KEYSPACE = RespCommand.of("INFO", "keyspace");
-    private static final RespCommand NODES = RespCommand.of("CLUSTER", "NODES");
+    private static final RespCommand ROLE = RespCommand.INFO_REPLICATION;
+    private static final RespCommand ROLE_AND_RUN_ID = RespCommand.INFO;
 
     /** @param process the identity of the server process at connect time */
     record Primary(String shard, ServerConnection connection, SourceProcess process) implements Primaries.Connection {
@@ -123,7 +121,7 @@ final class SourcePrimaries implements AutoCloseable {
         try {
             if (nodeIds != null
                     && !nodeIds.contains(
-                            SlotView.of(connection.call(NODES), node.address()).id())) {
+                            SlotView.of(connection.call(RespCommand.CLUSTER_NODES), node.address()).id())) {
                 return false;
             }
             InfoText server = connection.call("INFO", "server").info();
@@ -273,11 +271,11 @@ final class SourcePrimaries implements AutoCloseable {
 
     /** The databases of each primary that have keys now. */
     Map<Primary, List<Integer>> databases() throws RetryLaterException, InterruptedException {
-        List<Reply> replies = executeOnAll(KEYSPACE);
+        List<Reply> replies = executeOnAll(RespCommand.INFO_KEYSPACE);
         Map<Primary, List<Integer>> databases = new LinkedHashMap<>();
         for (int i = 0; i < replies.size(); i++) {
             Primary primary = primaries().get(i);
-            Reply info = primary.connection().requireSuccess(replies.get(i), KEYSPACE);
+            Reply info = primary.connection().requireSuccess(replies.get(i), RespCommand.INFO_KEYSPACE);
             List<Keyspace> keyspaces = Keyspace.of(info.info());
             databases.put(primary, keyspaces.stream().map(Keyspace::database).toList());
         }
@@ -313,10 +311,11 @@ final class SourcePrimaries implements AutoCloseable {
 
     /** Reads CLUSTER NODES from each primary. Returns the IDs of the needed nodes that are not connected. */
     private Set<String> readViews() throws RetryLaterException, InterruptedException {
-        List<Reply> replies = executeOnAll(NODES);
+        List<Reply> replies = executeOnAll(RespCommand.CLUSTER_NODES);
         for (int i = 0; i < replies.size(); i++) {
             Primary primary = primaries().get(i);
-            SlotView view = SlotView.of(primary.connection().requireSuccess(replies.get(i), NODES), primary.address());
+            Reply nodeList = primary.connection().requireSuccess(replies.get(i), RespCommand.CLUSTER_NODES);
+            SlotView view = SlotView.of(nodeList, primary.address());
             SlotView before = views.put(primary, view);
             if (before != null) {
                 BitSet changed = (BitSet) before.owned().clone();

@@ -43,9 +43,6 @@ final class ValueReader {
 
     private static final long TOLERANCE_WITHOUT_MULTI_MILLIS = 100;
 
-    private static final RespCommand MULTI = RespCommand.of("MULTI");
-    private static final RespCommand EXEC = RespCommand.of("EXEC");
-    private static final RespCommand TIME = RespCommand.of("TIME");
     private static final RespCommand ASKING = RespCommand.of("ASKING");
 
     /**
@@ -100,7 +97,7 @@ final class ValueReader {
 
     /** Returns the approximate size of each value in bytes: 0 if the key does not exist, -1 if the source does not report the size. */
     long[] readSizes(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
-        return executeAtOwners(keys, key -> RespCommand.of(ascii("MEMORY"), ascii("USAGE"), key.bytes())).stream()
+        return executeAtOwners(keys, key -> RespCommand.memoryUsage(key.bytes())).stream()
                 .mapToLong(size -> size instanceof Reply.Nil ? 0 : size.number(-1))
                 .toArray();
     }
@@ -268,13 +265,10 @@ final class ValueReader {
     }
 
     private static Request toRequest(Attempt attempt) {
-        ExpiryQuery expiries = attempt.primary().connection().expiryQuery();
         byte[] name = attempt.key().bytes();
-        List<RespCommand> expiry = expiries == ExpiryQuery.RELATIVE
-                ? List.of(expiries.commandFor(name), TIME)
-                : List.of(expiries.commandFor(name));
+        List<RespCommand> expiry = attempt.primary().connection().expiryQuery().commandsFor(name);
         List<RespCommand> reads = new ArrayList<>(expiry);
-        reads.add(RespCommand.of(ascii("DUMP"), name));
+        reads.add(RespCommand.dump(name));
         List<RespCommand> commands = new ArrayList<>();
         if (attempt.withoutMulti()) {
             // Without a transaction, the expiry is read before and after DUMP to detect a concurrent change.
@@ -283,10 +277,10 @@ final class ValueReader {
                 commands.addAll(attempt.asking() ? List.of(ASKING, read) : List.of(read));
             }
         } else {
-            commands.addAll(attempt.asking() ? List.of(ASKING, MULTI) : List.of(MULTI));
+            commands.addAll(attempt.asking() ? List.of(ASKING, RespCommand.MULTI) : List.of(RespCommand.MULTI));
             commands.addAll(reads);
             Optional.ofNullable(attempt.summary()).ifPresent(commands::add);
-            commands.add(EXEC);
+            commands.add(RespCommand.EXEC);
         }
         return new Request(attempt.primary(), attempt.key().database(), commands);
     }
@@ -317,10 +311,10 @@ final class ValueReader {
                     + attempt.primary().address() + " when reading the " + attempt.key()
                     + "; expected one per command. Check that the source is a Redis or Valkey server");
         }
-        long expireAtMillis = parseExpireAtMillis(expiries, reads);
+        long expireAtMillis = expiries.parseEpochMillis(reads);
         byte[] payload = reads.get(dumpIndex).bytes();
         if (attempt.withoutMulti()) {
-            long expireAtAfterMillis = parseExpireAtMillis(expiries, reads.subList(dumpIndex + 1, reads.size()));
+            long expireAtAfterMillis = expiries.parseEpochMillis(reads.subList(dumpIndex + 1, reads.size()));
             // A time below -1 means that the key did not exist yet when its expiry was first read.
             boolean wasCreatedMeanwhile = payload != null && expireAtMillis < -1;
             long toleranceMillis = isRelative && expireAtMillis >= 0 ? TOLERANCE_WITHOUT_MULTI_MILLIS : 0;
@@ -335,10 +329,5 @@ final class ValueReader {
                 Math.max(-1, expireAtMillis),
                 isRelative ? TOLERANCE_MILLIS : 0,
                 summary);
-    }
-
-    private static long parseExpireAtMillis(ExpiryQuery expiries, List<Reply> reads) {
-        return expiries.toEpochMillis(
-                reads.get(0), expiries == ExpiryQuery.RELATIVE ? ExpiryQuery.parseTimeMillis(reads.get(1)) : 0);
     }
 }

@@ -1,7 +1,5 @@
 package dev.lockstep.sync.internal.copy.preflight;
 
-import static dev.lockstep.format.internal.command.Resp.ascii;
-
 import dev.lockstep.format.internal.command.KeySelection;
 import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.OperatorNeededException;
@@ -119,7 +117,7 @@ final class HotKeyCheck {
             List<Reply> sizes = node.callInDatabase(
                     keyspace.database(),
                     keys.stream()
-                            .map(key -> RespCommand.of(ascii("MEMORY"), ascii("USAGE"), key.bytes()))
+                            .map(key -> RespCommand.memoryUsage(key.bytes()))
                             .toList(),
                     Reply.Failure::isSlotMove);
             for (int i = 0; i < keys.size(); i++) {

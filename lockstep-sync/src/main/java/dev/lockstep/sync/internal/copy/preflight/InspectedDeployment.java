@@ -58,8 +58,7 @@ public record InspectedDeployment(
     static InspectedDeployment read(ServerAccess access, List<ServerFacts> primaries, MetadataKeys metadataKeys)
             throws RetryLaterException, InterruptedException {
         Set<String> replicationIds = replicationIdsOf(access, primaries);
-        try (ServerConnection probe =
-                access.probe(ShardNodes.primary(access.shards().get(0)).address())) {
+        try (ServerConnection probe = access.probePrimary(access.shards().get(0))) {
             Reply records = readFromSlotZero(access, probe, "HGETALL", MetadataKeys.UNNAMED.recordsKey());
             // A named copy must not start while an unnamed one runs, which then holds this lock.
             Reply unnamedLease = metadataKeys.isNamed()
@@ -117,8 +116,7 @@ public record InspectedDeployment(
         Reply reply = owner.callOrError(command);
         if (reply instanceof Reply.Failure failure && failure.is(ErrorCode.ASK)) {
             for (Shard shard : access.shards()) {
-                try (ServerConnection other =
-                        access.probe(ShardNodes.primary(shard).address())) {
+                try (ServerConnection other = access.probePrimary(shard)) {
                     Reply imported = other.callAll(List.of(RespCommand.of("ASKING"), command))
                             .get(1);
                     if (!(imported instanceof Reply.Failure)) {

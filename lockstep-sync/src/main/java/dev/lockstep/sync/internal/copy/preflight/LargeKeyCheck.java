@@ -1,7 +1,5 @@
 package dev.lockstep.sync.internal.copy.preflight;
 
-import static dev.lockstep.format.internal.command.Resp.ascii;
-
 import dev.lockstep.format.internal.command.KeySelection;
 import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.ErrorReplyException;
@@ -91,8 +89,7 @@ final class LargeKeyCheck {
             throws RetryLaterException, InterruptedException {
         List<byte[]> names =
                 page.stream().filter(name -> selection.selects(database, name)).toList();
-        List<Reply> sizes = ValueCompatibilityCheck.callForEach(
-                node, database, names, name -> RespCommand.of(ascii("MEMORY"), ascii("USAGE"), name));
+        List<Reply> sizes = ValueCompatibilityCheck.callForEach(node, database, names, RespCommand::memoryUsage);
         for (int i = 0; i < names.size() && findings.size() < MAX_REPORTED_KEYS; i++) {
             long size = sizes.get(i).number(0);
             if (size > ValueSizeLimit.maxBytes(heapBytes)) {

@@ -14,7 +14,6 @@ import dev.lockstep.sync.internal.transfer.apply.ExistingKeys;
 import dev.lockstep.sync.internal.transfer.apply.FunctionLibraries;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
-import dev.lockstep.sync.internal.transfer.server.ShardNodes;
 import dev.lockstep.sync.internal.transfer.state.Canaries;
 import dev.lockstep.sync.internal.transfer.state.CopyOptions;
 import dev.lockstep.sync.internal.transfer.state.CutOverMark;
@@ -169,8 +168,7 @@ public final class OverwriteCheck {
         SourceLossGuard guard = parts.newLossGuard(new TargetStore(target), SourceLossGuard.ALL_SHARDS);
         LossDetector detector = parts.newLossDetector(target, guard);
         for (Shard shard : source.shardsWithSlots()) {
-            try (ServerConnection primary =
-                    source.probe(ShardNodes.primary(shard).address())) {
+            try (ServerConnection primary = source.probePrimary(shard)) {
                 // Both times are in whole seconds.
                 String missing = primary.facts().number("uptime_in_seconds") <= ageSeconds + 1
                         ? detector.findMostKeysMissing(primary, SlotRange.toSet(shard.slots()))

@@ -9,7 +9,6 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
-import dev.lockstep.sync.internal.transfer.server.ShardNodes;
 import dev.lockstep.sync.internal.transfer.server.WriteBlock;
 import dev.lockstep.sync.internal.transfer.state.CopyRecord;
 import dev.lockstep.sync.internal.transfer.state.SourceLossGuard;
@@ -40,8 +39,7 @@ final class TargetDataCheck {
                 return List.of(new Finding(Weight.FAILS, refusal, ""));
             }
             for (Shard shard : source.shardsWithSlots()) {
-                try (ServerConnection primary =
-                        source.probe(ShardNodes.primary(shard).address())) {
+                try (ServerConnection primary = source.probePrimary(shard)) {
                     String loss =
                             parts.newLossDetector(primaries, guard).findLoss(primary, SlotRange.toSet(shard.slots()));
                     if (loss != null) {

@@ -185,8 +185,7 @@ final class ValueCompatibilityCheck {
 
     private void convertSmallValues(ServerConnection node, int database, List<byte[]> names)
             throws RetryLaterException, InterruptedException {
-        List<Reply> sizes =
-                callForEach(node, database, names, name -> RespCommand.of(ascii("MEMORY"), ascii("USAGE"), name));
+        List<Reply> sizes = callForEach(node, database, names, RespCommand::memoryUsage);
         List<byte[]> small = new ArrayList<>();
         long batchBytes = 0;
         for (int i = 0; i < names.size(); i++) {
@@ -209,7 +208,7 @@ final class ValueCompatibilityCheck {
 
     private void convert(ServerConnection node, int database, List<byte[]> names)
             throws RetryLaterException, InterruptedException {
-        List<Reply> payloads = callForEach(node, database, names, name -> RespCommand.of(ascii("DUMP"), name));
+        List<Reply> payloads = callForEach(node, database, names, RespCommand::dump);
         for (int i = 0; i < names.size(); i++) {
             byte[] payload = payloads.get(i).bytes();
             DatabaseKey key = DatabaseKey.of(database, names.get(i));

@@ -150,7 +150,7 @@ final class CopyProcesses implements AutoCloseable {
             reads.add(RespCommand.of("GET", new MemberKeys(keys, member).leaseOwnerKey()));
             reads.add(RespCommand.of("GET", new MemberKeys(keys, member).drainStatusKey()));
         }
-        List<Reply> replies = node.callInDatabase(0, reads, error -> false);
+        List<Reply> replies = node.callAllOrThrow(reads);
         statuses.clear();
         answeringMembers.clear();
         silentProcesses.clear();

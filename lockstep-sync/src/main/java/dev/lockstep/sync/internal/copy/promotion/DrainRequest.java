@@ -20,7 +20,7 @@ public enum DrainRequest {
     /** Null if there is no request. */
     public static @Nullable DrainRequest read(ServerConnection node, MetadataKeys keys)
             throws RetryLaterException, InterruptedException {
-        String text = node.call("GET", keys.drainRequestKey()).string();
+        String text = node.get(keys.drainRequestKey());
         if (text == null) {
             return null;
         }

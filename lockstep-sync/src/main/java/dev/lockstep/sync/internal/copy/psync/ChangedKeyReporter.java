@@ -58,9 +58,9 @@ final class ChangedKeyReporter {
                 report(EffectDecision.destinationDatabaseOf(command, args), args.bytes(1));
             }
             case COPY -> {
-                int other = EffectDecision.destinationDatabaseOf(command, args);
+                int destination = EffectDecision.writtenDatabaseOf(command, args, database);
                 report(database, args.bytes(1));
-                report(other < 0 ? database : other, args.bytes(2));
+                report(destination, args.bytes(2));
             }
             default -> {
                 // Report all keys, not only the destination. An extra key only costs the listener one comparison, but

@@ -80,8 +80,7 @@ final class GraceRemoval {
             long expireAtMillis =
                     rewriter.rewrite(database, key, pendingExpiries.get(i).awaitMillis());
             if (expireAtMillis >= 0) {
-                replies.add(nodeOf(key)
-                        .send(RespCommand.of(PEXPIREAT.bytes(0), key, ascii(Long.toString(expireAtMillis)))));
+                replies.add(nodeOf(key).send(RespCommand.of(PEXPIREAT.bytes(0), key, ascii(expireAtMillis))));
             } else {
                 replies.add(CompletableFuture.completedFuture(new Reply.Count(0)));
             }

@@ -119,7 +119,7 @@ final class ImportLog {
             if (offset >= Math.min(endOffset, origin.endOffset())) {
                 return offset >= endOffset;
             }
-            stream = new CommandStream(origin.stream(), offset, database, CommandStream.MAX_BULK_BYTES);
+            stream = origin.commandsFrom(offset, database);
         }
         try {
             for (ReplicationUnit unit = stream.next(0); unit != null; unit = stream.next(0)) {

@@ -63,8 +63,7 @@ final class IncomingKeys {
         this.older = KeyHashes.newSet();
         this.newer = KeyHashes.newSet();
         this.offset = start.offset;
-        this.stream =
-                new CommandStream(start.generation.stream(), offset, start.database, CommandStream.MAX_BULK_BYTES);
+        this.stream = start.generation.commandsFrom(offset, start.database);
     }
 
     /** Whether the shard's copy has applied all that was read here, or follows another stream. */

@@ -141,8 +141,7 @@ final class MovedKeyFilter {
     /** MIGRATE is replicated as a transaction if it has found expired keys. */
     private boolean mayBeMigration(ReplicationUnit unit) {
         boolean found = false;
-        for (int i = 0; i < unit.commandCount(); i++) {
-            RespCommand args = unit.command(i);
+        for (RespCommand args : unit.commands()) {
             if (!ReplicatedCommand.isDelete(args)) {
                 return false;
             }

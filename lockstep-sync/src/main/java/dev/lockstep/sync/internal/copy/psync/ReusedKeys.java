@@ -37,8 +37,7 @@ final class ReusedKeys {
     boolean readAhead(ReplicationUnit from, long endOffset) throws IOException, InterruptedException {
         CommandStream ahead = stream;
         if (ahead == null || offset < from.endOffset()) {
-            ahead = new CommandStream(
-                    generation.stream(), from.endOffset(), from.databaseAfter(), CommandStream.MAX_BULK_BYTES);
+            ahead = generation.commandsFrom(from.endOffset(), from.databaseAfter());
             stream = ahead;
             lastUseOffsets.clear();
             deleted = KeyHashes.newSet();

@@ -170,8 +170,7 @@ final class SlotExports {
         lostSlots.andNot(current.view.owned());
         TrailingDeletes deletes = new TrailingDeletes(lostSlots);
         deletes.append(first);
-        CommandStream ahead = new CommandStream(
-                generation.stream(), first.endOffset(), first.databaseAfter(), CommandStream.MAX_BULK_BYTES);
+        CommandStream ahead = generation.commandsFrom(first.endOffset(), first.databaseAfter());
         long progressNanos = session.parts().nowNanos();
         for (long offset = first.endOffset(); offset < current.offset; ) {
             ReplicationUnit unit = ahead.next(0);

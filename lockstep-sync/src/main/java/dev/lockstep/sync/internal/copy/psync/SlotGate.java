@@ -87,8 +87,7 @@ final class SlotGate {
     boolean awaitAdmission(ReplicationUnit unit) throws RetryLaterException, InterruptedException {
         Set<Integer> slots = new HashSet<>();
         boolean onlyDeletes = true;
-        for (int i = 0; i < unit.commandCount(); i++) {
-            RespCommand args = unit.command(i);
+        for (RespCommand args : unit.commands()) {
             ReplicatedCommand command = ReplicatedCommand.of(args);
             if (command == null) {
                 continue;

@@ -39,7 +39,6 @@ final class SourceReader implements AutoCloseable {
     private static final long MAX_VALUE_BYTES = 64L << 20;
     private static final long BATCH_BYTES = 32L << 20;
     private static final int KEYS_PER_OFFSET = 32;
-    private static final RespCommand INFO = RespCommand.of("INFO", "replication");
 
     /** A value does not fit into the memory for repairs. */
     static final class ValueTooLargeException extends Exception {
@@ -101,20 +100,17 @@ final class SourceReader implements AutoCloseable {
                     // Likewise. Inside the transaction, the deletion would be replicated after the offset that INFO
                     // reports.
                     commands.add(node.expiryQuery().commandFor(key.bytes()));
-                    commands.add(RespCommand.of("MULTI"));
+                    commands.add(RespCommand.MULTI);
                 }
                 if (readsOffset(i, batch.size())) {
-                    commands.add(INFO);
+                    commands.add(RespCommand.INFO_REPLICATION);
                 }
                 replyIndexes[i] = commands.size();
-                commands.add(RespCommand.of(ascii("DUMP"), key.bytes()));
-                commands.add(node.expiryQuery().commandFor(key.bytes()));
-                if (node.expiryQuery() == ExpiryQuery.RELATIVE) {
-                    commands.add(RespCommand.of("TIME"));
-                }
+                commands.add(RespCommand.dump(key.bytes()));
+                commands.addAll(node.expiryQuery().commandsFor(key.bytes()));
             }
             int execIndex = commands.size();
-            commands.add(RespCommand.of("EXEC"));
+            commands.add(RespCommand.EXEC);
             select(0, database, commands);
             List<Reply> replies = new ArrayList<>(node.callAll(commands));
             // The transaction's results take the places of its QUEUED replies.
@@ -207,7 +203,7 @@ final class SourceReader implements AutoCloseable {
                 database = key.database();
                 node.send(RespCommand.select(database));
             }
-            sizes.add(node.send(RespCommand.of(ascii("MEMORY"), ascii("USAGE"), key.bytes())));
+            sizes.add(node.send(RespCommand.memoryUsage(key.bytes())));
         }
         if (database != 0) {
             node.send(RespCommand.select(0));
@@ -230,7 +226,7 @@ final class SourceReader implements AutoCloseable {
 
     /** The primary's position, which is past every write that preceded this call. */
     Position position() throws RetryLaterException, InterruptedException {
-        return positionIn(nodes.connectionTo(shard).call(INFO));
+        return positionIn(nodes.connectionTo(shard).call(RespCommand.INFO_REPLICATION));
     }
 
     /** The primary's reply to a command, which may be an error. */
@@ -274,13 +270,12 @@ final class SourceReader implements AutoCloseable {
 
     SourceProcess process() throws RetryLaterException, InterruptedException {
         return SourceProcess.of(
-                call(RespCommand.of("INFO", "server")).info(), call(INFO).info());
+                call(RespCommand.of("INFO", "server")).info(), call(RespCommand.INFO_REPLICATION).info());
     }
 
     /** @param replies begin with those to DUMP, the expiry query, and TIME if the expiry is relative */
     private static Value parseValue(DatabaseKey key, List<Reply> replies, ExpiryQuery expiryQuery, Position position) {
-        long expireAtMillis = expiryQuery.toEpochMillis(
-                replies.get(1), expiryQuery == ExpiryQuery.RELATIVE ? ExpiryQuery.parseTimeMillis(replies.get(2)) : 0);
+        long expireAtMillis = expiryQuery.parseEpochMillis(replies.subList(1, replies.size()));
         byte[] payload = expireAtMillis == ExpiryQuery.NO_SUCH_KEY
                 ? null
                 : replies.get(0).bytes();

@@ -125,8 +125,7 @@ final class StreamFollower {
         LateWriteDetector lateWrites = new LateWriteDetector(session, suspectKeys);
         ApplyPlanner planner = newPlanner();
         CatchUp catchUp = new CatchUp(recordWriter, planner, lateWrites, expiringKeys, session, generation, migrations);
-        CommandStream stream = new CommandStream(
-                generation.stream(), record.offset(), record.database(), CommandStream.MAX_BULK_BYTES);
+        CommandStream stream = generation.commandsFrom(record.offset(), record.database());
         LargeCommandBudget.Reservation reservation =
                 targetAccess.memory().largeCommands().newReservation();
         StreamApplier applier = new StreamApplier(

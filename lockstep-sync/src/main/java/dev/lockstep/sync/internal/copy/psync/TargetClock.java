@@ -23,8 +23,6 @@ final class TargetClock {
     /** Covers the rounding of both clocks. */
     private static final long MARGIN_MILLIS = 2;
 
-    private static final RespCommand TIME = RespCommand.of("TIME");
-
     private final Clocks clocks;
     private final List<ServerConnection> nodes = new ArrayList<>();
 
@@ -41,7 +39,7 @@ final class TargetClock {
         Map<ServerConnection, CompletableFuture<Reply>> replies = new HashMap<>();
         primaries.all().forEach(primary -> replies.put(primary.connection(), measure(primary.connection())));
         for (Map.Entry<ServerConnection, CompletableFuture<Reply>> each : replies.entrySet()) {
-            if (each.getKey().awaitOrError(each.getValue(), TIME) instanceof Reply.Failure) {
+            if (each.getKey().awaitOrError(each.getValue(), RespCommand.TIME) instanceof Reply.Failure) {
                 update(each.getKey(), localMillis(), clocks.nowMillis());
             } else {
                 nodes.add(each.getKey());
@@ -63,7 +61,7 @@ final class TargetClock {
 
     private CompletableFuture<Reply> measure(ServerConnection node) {
         long sentMillis = localMillis();
-        return node.send(TIME).whenComplete((reply, failure) -> {
+        return node.send(RespCommand.TIME).whenComplete((reply, failure) -> {
             if (reply instanceof Reply.Many) {
                 update(node, sentMillis, ExpiryQuery.parseTimeMillis(reply));
             }

@@ -108,10 +108,7 @@ final class TargetExpiries {
     }
 
     long hash(int database, ByteBuffer key) {
-        hash.reset();
-        hash.add(database);
-        hash.add(key);
-        hash.finish();
+        hash.hashKey(database, key);
         return hash.low();
     }
 

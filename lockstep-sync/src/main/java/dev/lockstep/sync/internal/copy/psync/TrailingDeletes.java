@@ -35,8 +35,7 @@ final class TrailingDeletes {
 
     /** Units must come in stream order. */
     void append(ReplicationUnit unit) {
-        for (int i = 0; i < unit.commandCount(); i++) {
-            RespCommand args = unit.command(i);
+        for (RespCommand args : unit.commands()) {
             SlotMigrationEvent event = SlotMigrationEvent.of(args);
             int slot = ReplicatedCommand.slotOf(args);
             if (event != null) {

@@ -108,8 +108,7 @@ final class UnitBatchReader {
 
     private static int countCrossSlotCommands(ReplicationUnit unit) {
         int count = 0;
-        for (int i = 0; i < unit.commandCount(); i++) {
-            RespCommand args = unit.command(i);
+        for (RespCommand args : unit.commands()) {
             ReplicatedCommand command = ReplicatedCommand.of(args);
             // Skip the commands that always use one slot, or whose keys can be written independently.
             if (command != null

@@ -79,8 +79,7 @@ final class UnknownCommandResolver {
         }
         List<RespCommand> commands = new ArrayList<>();
         for (ReplicationUnit unit : units) {
-            for (int i = 0; i < unit.commandCount(); i++) {
-                RespCommand args = unit.command(i);
+            for (RespCommand args : unit.commands()) {
                 CommandInfo info = ReplicatedCommand.of(args) == null ? infoByName.get(args.name()) : null;
                 if (info != null && info.keyRange().hasMovableKeys()) {
                     commands.add(args);

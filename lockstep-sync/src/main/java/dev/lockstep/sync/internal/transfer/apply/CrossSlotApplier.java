@@ -135,7 +135,7 @@ public final class CrossSlotApplier {
             ServerConnection node = connectionFor(from.slot());
             node.selectDatabase(database);
             ExpiryQuery.PendingExpiry pendingExpiry = node.expiryQuery().send(node, from.bytes());
-            byte[] value = node.call(dump(from.bytes())).bytes();
+            byte[] value = node.call(RespCommand.dump(from.bytes())).bytes();
             long expireAtMillis = pendingExpiry.awaitMillis();
             node.resetDatabase(database);
             if (value == null) {
@@ -195,14 +195,14 @@ public final class CrossSlotApplier {
         computation.keysInOtherSlots().forEach(keyIndex -> requireNotApplied(committer, args.slot(keyIndex)));
         primaries.selectDatabase(database);
         for (int keyIndex : computation.keysInOtherSlots()) {
-            dumps.add(connectionFor(args.slot(keyIndex)).send(dump(args.bytes(keyIndex))));
+            dumps.add(connectionFor(args.slot(keyIndex)).send(RespCommand.dump(args.bytes(keyIndex))));
         }
         primaries.resetDatabase(database);
         for (int i = 0; i < dumps.size(); i++) {
             int keyIndex = computation.keysInOtherSlots().get(i);
             byte[] tempKey = ascii(primaries.metadataKeys().checkpointKey(computation.slot()) + ":copy:" + keyIndex);
             byte[] value = connectionFor(args.slot(keyIndex))
-                    .await(dumps.get(i), dump(args.bytes(keyIndex)))
+                    .await(dumps.get(i), RespCommand.dump(args.bytes(keyIndex)))
                     .bytes();
             tempKeysByIndex.put(keyIndex, tempKey);
             if (value != null) {
@@ -239,10 +239,6 @@ public final class CrossSlotApplier {
         } catch (OperatorNeededException e) {
             throw SnapshotInspector.errorForKey(key.database(), key.bytes(), e);
         }
-    }
-
-    private static RespCommand dump(byte[] key) {
-        return RespCommand.of(ascii("DUMP"), key);
     }
 
     private static TargetCommand command(int database, byte[]... args) {

@@ -8,6 +8,7 @@ import dev.lockstep.topology.NodeAddress;
 import io.netty.buffer.ByteBuf;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Matcher;
@@ -140,6 +141,11 @@ public final class ChangeFeed implements AutoCloseable {
         // A server sends notifications at the end of an event loop iteration, after its reply to a PING of the same
         // iteration. So a second PING is needed.
         return ping().thenCompose(first -> ping());
+    }
+
+    /** Completes when the {@link #fence} of each feed has. */
+    public static CompletableFuture<Void> fenceAll(Collection<ChangeFeed> feeds) {
+        return CompletableFuture.allOf(feeds.stream().map(ChangeFeed::fence).toArray(CompletableFuture<?>[]::new));
     }
 
     private CompletableFuture<Void> ping() {

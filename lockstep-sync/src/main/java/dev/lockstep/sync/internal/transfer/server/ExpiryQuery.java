@@ -19,8 +19,6 @@ public enum ExpiryQuery {
     /** The expiry time that Redis reports for a key that does not exist. */
     public static final long NO_SUCH_KEY = -2;
 
-    private static final RespCommand TIME = RespCommand.of("TIME");
-
     private final String command;
 
     ExpiryQuery(String command) {
@@ -40,6 +38,16 @@ public enum ExpiryQuery {
         return RespCommand.of(command(), key);
     }
 
+    /** The query, and TIME if its reply is relative. */
+    public List<RespCommand> commandsFor(byte[] key) {
+        return this == RELATIVE ? List.of(commandFor(key), RespCommand.TIME) : List.of(commandFor(key));
+    }
+
+    /** As {@link #toEpochMillis}, from replies that begin with those to {@link #commandsFor}. */
+    public long parseEpochMillis(List<Reply> replies) {
+        return toEpochMillis(replies.get(0), this == RELATIVE ? parseTimeMillis(replies.get(1)) : 0);
+    }
+
     /** An expiry time whose query has been sent. */
     @FunctionalInterface
     public interface PendingExpiry {
@@ -51,9 +59,9 @@ public enum ExpiryQuery {
     public PendingExpiry send(ServerConnection node, byte[] key) {
         RespCommand query = commandFor(key);
         CompletableFuture<Reply> time = node.send(query);
-        CompletableFuture<Reply> clock = this == RELATIVE ? node.send(TIME) : null;
-        return () ->
-                toEpochMillis(node.await(time, query), clock == null ? 0 : parseTimeMillis(node.await(clock, TIME)));
+        CompletableFuture<Reply> clock = this == RELATIVE ? node.send(RespCommand.TIME) : null;
+        return () -> toEpochMillis(
+                node.await(time, query), clock == null ? 0 : parseTimeMillis(node.await(clock, RespCommand.TIME)));
     }
 
     /** The reply to TIME in milliseconds. */

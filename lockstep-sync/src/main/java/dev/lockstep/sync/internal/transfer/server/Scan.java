@@ -60,7 +60,7 @@ public final class Scan {
     }
 
     public RespCommand command(int count) {
-        byte[] pageSize = ascii(Integer.toString(count));
+        byte[] pageSize = ascii(count);
         return match == null
                 ? RespCommand.of(ascii("SCAN"), ascii(cursor), ascii("COUNT"), pageSize)
                 : RespCommand.of(ascii("SCAN"), ascii(cursor), ascii("COUNT"), pageSize, ascii("MATCH"), match);

@@ -240,6 +240,11 @@ public final class ServerAccess implements AutoCloseable {
         return new ServerConnection(await(openLink(node, PROBE_CLIENT_NAME, _ -> {}), node, timeout), timeout);
     }
 
+    /** @throws RetryLaterException also if the shard has no primary at the moment */
+    public ServerConnection probePrimary(Shard shard) throws RetryLaterException, InterruptedException {
+        return probe(ShardNodes.primary(shard).address());
+    }
+
     /** Asks these nodes one after another, each on a new connection. */
     public <T> List<T> queryEach(List<NodeAddress> nodes, Query<T> query)
             throws RetryLaterException, InterruptedException {

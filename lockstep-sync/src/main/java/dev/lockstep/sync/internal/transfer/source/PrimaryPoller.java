@@ -30,9 +30,6 @@ public final class PrimaryPoller implements AutoCloseable {
     private static final int MAX_EXTRA_BYTES_PER_MILLI = 100;
     private static final int TICKS_BETWEEN_CONNECTS = 5;
     private static final String CLIENT_NAME = "lockstep-lag";
-    private static final RespCommand TIME = RespCommand.of("TIME");
-    private static final RespCommand INFO = RespCommand.of("INFO", "replication");
-    private static final RespCommand NODES = RespCommand.of("CLUSTER", "NODES");
 
     private final ServerAccess source;
     private final ServerLinkOpener opener;
@@ -171,7 +168,7 @@ public final class PrimaryPoller implements AutoCloseable {
         timeline.onPollSent();
         long[] serverMillis = {wallClockMillis.getAsLong()};
         if (!refusesTime) {
-            open.sendCommand(TIME, reply -> {
+            open.sendCommand(RespCommand.TIME, reply -> {
                 if (reply instanceof Reply.Failure failure) {
                     refusesTime = !failure.isTransient();
                 } else {
@@ -181,11 +178,13 @@ public final class PrimaryPoller implements AutoCloseable {
         }
         boolean pollsSlots = file != null && source.isSharded();
         if (!pollsSlots) {
-            open.sendCommand(INFO, info -> onReplies(open, info, null, sentNanos, serverMillis[0]));
+            open.sendCommand(
+                    RespCommand.INFO_REPLICATION, info -> onReplies(open, info, null, sentNanos, serverMillis[0]));
         } else {
             Reply[] info = {Reply.Nil.NIL};
-            open.sendCommand(INFO, reply -> info[0] = reply);
-            open.sendCommand(NODES, nodes -> onReplies(open, info[0], nodes, sentNanos, serverMillis[0]));
+            open.sendCommand(RespCommand.INFO_REPLICATION, reply -> info[0] = reply);
+            open.sendCommand(
+                    RespCommand.CLUSTER_NODES, nodes -> onReplies(open, info[0], nodes, sentNanos, serverMillis[0]));
         }
     }
 

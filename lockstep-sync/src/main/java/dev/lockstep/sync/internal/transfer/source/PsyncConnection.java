@@ -147,7 +147,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
      * key counts.
      */
     private void beginHandshake() {
-        link().sendCommand(RespCommand.of("INFO"), reply -> {
+        link().sendCommand(RespCommand.INFO, reply -> {
             InfoText info = reply.info();
             saveFailed = "err".equals(info.field("rdb_last_bgsave_status"));
             ReplicationInfo replication = reply.replication();
@@ -193,7 +193,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
     }
 
     private void psyncWhenFit() {
-        link().sendCommand(RespCommand.of("INFO", "replication"), reply -> {
+        link().sendCommand(RespCommand.INFO_REPLICATION, reply -> {
             if (isEnded()) {
                 return;
             }

@@ -182,7 +182,7 @@ public final class PsyncSource implements AutoCloseable {
         }
         CompletableFuture<ServerLink> link =
                 opener.open(loop, primary.address(), ServerAccess.PROBE_CLIENT_NAME, _ -> {});
-        CompletableFuture<Reply> reply = link.thenCompose(open -> open.call(RespCommand.of("INFO")));
+        CompletableFuture<Reply> reply = link.thenCompose(open -> open.call(RespCommand.INFO));
         loop.schedule(() -> reply.cancel(false), PRIMARY_INFO_TIMEOUT_SECONDS, TimeUnit.SECONDS);
         reply.whenCompleteAsync(
                 (info, failure) -> {

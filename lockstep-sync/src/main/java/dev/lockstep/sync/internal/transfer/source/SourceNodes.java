@@ -84,8 +84,8 @@ public final class SourceNodes implements AutoCloseable {
     private static List<Reply> readNodesAndReplication(ServerConnection node, String shard)
             throws RetryLaterException, InterruptedException {
         node.send(RespCommand.MULTI);
-        node.send(RespCommand.of("CLUSTER", "NODES"));
-        node.send(RespCommand.of("INFO", "replication"));
+        node.send(RespCommand.CLUSTER_NODES);
+        node.send(RespCommand.INFO_REPLICATION);
         List<Reply> replies = node.call("EXEC").elements();
         if (replies.size() != 2) {
             throw new OperatorNeededException("The primary of source shard " + shard

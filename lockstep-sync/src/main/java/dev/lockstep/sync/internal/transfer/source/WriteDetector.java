@@ -25,8 +25,7 @@ public final class WriteDetector {
      * A write may come between the two commands of one sample. Its call then shows one sample before its change. */
 
     /** The commands of one sample, in this order. */
-    public static final List<RespCommand> SAMPLE_COMMANDS =
-            List.of(RespCommand.of("INFO"), RespCommand.of("INFO", "commandstats"));
+    public static final List<RespCommand> SAMPLE_COMMANDS = List.of(RespCommand.INFO, RespCommand.INFO_COMMANDSTATS);
 
     /** Write commands that are replicated under another name, such as BLPOP as LPOP. */
     private static final Pattern REWRITTEN =

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.transfer.spool;
 
+import dev.lockstep.format.internal.command.CommandStream;
 import dev.lockstep.format.internal.command.StreamBytes;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.internal.FileText;
@@ -101,6 +102,11 @@ public final class Generation {
     /** The stream, readable while it grows. */
     public StreamBytes stream() {
         return stream;
+    }
+
+    /** Parses the stream from an offset at which a unit begins, and at which this database is selected. */
+    public CommandStream commandsFrom(long offset, int database) {
+        return new CommandStream(stream, offset, database, CommandStream.MAX_BULK_BYTES);
     }
 
     /** The arrival times of the stream that this process has received. */

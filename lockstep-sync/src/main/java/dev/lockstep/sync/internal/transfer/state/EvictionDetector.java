@@ -25,7 +25,6 @@ public final class EvictionDetector {
      * the copy also notices evictions that happened while it was stopped. A server without a stored count begins at 0. */
 
     private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
-    private static final RespCommand INFO = RespCommand.of("INFO");
     private static final String EVICTED_KEYS = "evicted_keys";
 
     private static final String NO_EVICTIONS_LINE = "\n" + EVICTED_KEYS + ":0\r";
@@ -93,7 +92,7 @@ public final class EvictionDetector {
         if (watching && pendingInfo.isEmpty() && nowNanos - lastPollNanos >= POLL_NANOS) {
             lastPollNanos = nowNanos;
             for (TargetNode primary : primaries.all()) {
-                pendingInfo.put(primary, primary.connection().send(INFO));
+                pendingInfo.put(primary, primary.connection().send(RespCommand.INFO));
             }
         } else if (!pendingInfo.isEmpty() && pendingInfo.values().stream().allMatch(CompletableFuture::isDone)) {
             pendingInfo.forEach((primary, reply) -> {

@@ -39,8 +39,6 @@ public record TargetIdentity(Set<String> ids) {
     /** An epoch is the data ID times this, plus the number of acquisitions. Earlier releases begin with the ID 0, which means none. */
     static final long EPOCHS_PER_DATA_ID = 1_000_000_000L;
 
-    static final RespCommand CLUSTER_NODES = RespCommand.of("CLUSTER", "NODES");
-
     private static final String DATA = "data ";
     private static final String RUN = "run ";
 
@@ -48,10 +46,10 @@ public record TargetIdentity(Set<String> ids) {
     static TargetIdentity ofServers(ServerConnection node, boolean isSharded)
             throws RetryLaterException, InterruptedException {
         if (isSharded) {
-            return ofCluster(node.call(CLUSTER_NODES));
+            return ofCluster(node.call(RespCommand.CLUSTER_NODES));
         }
         List<Reply> replies =
-                node.callAllOrThrow(List.of(RespCommand.of("INFO", "server"), RespCommand.of("INFO", "replication")));
+                node.callAllOrThrow(List.of(RespCommand.of("INFO", "server"), RespCommand.INFO_REPLICATION));
         Set<String> ids = new HashSet<>();
         add(ids, RUN, replies.get(0).info().field("run_id"));
         InfoText replication = replies.get(1).info();

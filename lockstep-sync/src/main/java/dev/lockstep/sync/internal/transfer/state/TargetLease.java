@@ -244,7 +244,7 @@ public final class TargetLease implements WriteLease {
     @Override
     public void requireSameTarget(List<ServerConnection> nodes) throws RetryLaterException, InterruptedException {
         List<Reply> replies = ServerConnection.callEach(
-                nodes, target.isSharded() ? TargetIdentity.CLUSTER_NODES : RespCommand.of("GET", leaseKey));
+                nodes, target.isSharded() ? RespCommand.CLUSTER_NODES : RespCommand.of("GET", leaseKey));
         for (int i = 0; i < nodes.size(); i++) {
             Reply reply = replies.get(i);
             boolean isSame = target.isSharded()

@@ -96,7 +96,7 @@ public final class ReplicaWait {
      */
     public CompletableFuture<List<Position>> readPositions() {
         List<CompletableFuture<Reply>> replies = primaries.stream()
-                .map(primary -> primary.link().call(RespCommand.of("INFO", "replication")))
+                .map(primary -> primary.link().call(RespCommand.INFO_REPLICATION))
                 .toList();
         return CompletableFuture.allOf(replies.toArray(CompletableFuture<?>[]::new))
                 .thenApply(done -> {

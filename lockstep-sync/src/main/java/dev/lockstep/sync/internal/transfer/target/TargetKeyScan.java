@@ -27,8 +27,6 @@ public final class TargetKeyScan {
     /* The scan sees every key that exists throughout, unless its slot moves from a node that is not scanned yet to one that is. So
      * each node is asked for its slots before and after. If they differ, or slots are moving, the scan fails. */
 
-    private static final RespCommand KEYSPACE = RespCommand.of("INFO", "keyspace");
-
     /** Handles the keys of one page, while their database is selected. */
     public interface PageHandler {
         void onPage(TargetNode primary, int database, List<byte[]> keys)
@@ -141,13 +139,14 @@ public final class TargetKeyScan {
         TargetNode leaseNode = primaries.nodeOf(0);
         RespCommand leaseTtlQuery =
                 RespCommand.of("PTTL", primaries.metadataKeys().leaseOwnerKey());
-        List<Reply> replies = leaseNode.connection().callAllOrThrow(List.of(leaseTtlQuery, KEYSPACE, leaseTtlQuery));
+        List<Reply> replies =
+                leaseNode.connection().callAllOrThrow(List.of(leaseTtlQuery, RespCommand.INFO_KEYSPACE, leaseTtlQuery));
         boolean hasLeaseKey = replies.get(0).number(-1) >= 0 && replies.get(2).number(-1) >= 0;
         List<NodeDatabase> databases =
                 new ArrayList<>(databasesToScan(leaseNode, replies.get(1), hasLeaseKey, onlyExpiring));
         List<TargetNode> others = primaries.all();
         others.remove(leaseNode);
-        List<Reply> keyspaces = callEach(others, KEYSPACE);
+        List<Reply> keyspaces = callEach(others, RespCommand.INFO_KEYSPACE);
         for (int i = 0; i < others.size(); i++) {
             databases.addAll(databasesToScan(others.get(i), keyspaces.get(i), false, onlyExpiring));
         }
@@ -171,7 +170,7 @@ public final class TargetKeyScan {
     private static Map<TargetNode, BitSet> slotsOfEach(TargetNodes primaries)
             throws RetryLaterException, InterruptedException {
         List<TargetNode> all = primaries.all();
-        List<Reply> replies = callEach(all, RespCommand.of("CLUSTER", "NODES"));
+        List<Reply> replies = callEach(all, RespCommand.CLUSTER_NODES);
         Map<TargetNode, BitSet> slots = new HashMap<>();
         for (int i = 0; i < all.size(); i++) {
             slots.put(all.get(i), slotsOf(all.get(i), replies.get(i)));

@@ -232,7 +232,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     public List<ServerFacts> readFacts() throws RetryLaterException, InterruptedException {
         List<ServerFacts> facts = new ArrayList<>();
         List<ServerConnection> primaries = connections();
-        List<Reply> replies = ServerConnection.callEach(primaries, RespCommand.of("INFO"));
+        List<Reply> replies = ServerConnection.callEach(primaries, RespCommand.INFO);
         for (int i = 0; i < primaries.size(); i++) {
             facts.add(ServerFacts.of(primaries.get(i).node(), replies.get(i), Map.of()));
         }

@@ -79,9 +79,7 @@ final class TargetChanges implements ChangeFeed.Listener, AutoCloseable {
      * Causes a round trip on each tracking connection, since a server closes connections that are idle for longer than its {@code timeout}.
      */
     void keepAlive() {
-        for (ChangeFeed feed : feeds) {
-            var _ = feed.fence();
-        }
+        var _ = ChangeFeed.fenceAll(feeds);
     }
 
     /**
@@ -89,9 +87,7 @@ final class TargetChanges implements ChangeFeed.Listener, AutoCloseable {
      * missed.
      */
     void awaitAll() throws InterruptedException {
-        // A fence completes when all earlier notifications of its connection have arrived.
-        CompletableFuture<Void> fences =
-                CompletableFuture.allOf(feeds.stream().map(ChangeFeed::fence).toArray(CompletableFuture<?>[]::new));
+        CompletableFuture<Void> fences = ChangeFeed.fenceAll(feeds);
         if (!new SideInspector(target).callCounts(untrackedCommands).equals(initialCallCounts)) {
             dirtyKeys.markTrackingLost("a client ran SWAPDB, XREADGROUP or XAUTOCLAIM on the target");
         }

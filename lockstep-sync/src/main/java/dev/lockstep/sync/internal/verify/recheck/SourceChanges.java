@@ -12,7 +12,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -88,9 +87,7 @@ final class SourceChanges implements ChangeFeed.Listener, AutoCloseable {
 
     private boolean awaitFences() throws InterruptedException {
         try {
-            CompletableFuture.allOf(
-                            feeds.values().stream().map(ChangeFeed::fence).toArray(CompletableFuture<?>[]::new))
-                    .get(source.replyTimeout().toNanos(), TimeUnit.NANOSECONDS);
+            ChangeFeed.fenceAll(feeds.values()).get(source.replyTimeout().toNanos(), TimeUnit.NANOSECONDS);
             return true;
         } catch (ExecutionException | TimeoutException e) {
             return false;
