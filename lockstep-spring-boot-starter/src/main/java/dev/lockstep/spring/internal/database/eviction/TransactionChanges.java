@@ -33,6 +33,7 @@ public final class TransactionChanges implements TransactionSynchronization {
     private final Map<ValueSource, Changes> changesBySource = new LinkedHashMap<>();
     /** The evictions from Spring's ordinary caches of the same names, which other code may still read. */
     private final Set<Eviction> plainEvictions = new LinkedHashSet<>();
+
     private final Map<CacheGroup, List<Eviction>> evictionsByGroup = new LinkedHashMap<>();
     /** The evictions that Spring's own cache would have made whatever becomes of the transaction. */
     private final Map<CacheGroup, List<Eviction>> rollbackEvictions = new LinkedHashMap<>();

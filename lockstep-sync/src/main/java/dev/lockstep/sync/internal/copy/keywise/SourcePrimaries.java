@@ -119,8 +119,8 @@ final class SourcePrimaries implements AutoCloseable {
         boolean kept = false;
         try {
             if (nodeIds != null
-                    && !nodeIds.contains(
-                            SlotView.of(connection.call(RespCommand.CLUSTER_NODES), node.address()).id())) {
+                    && !nodeIds.contains(SlotView.of(connection.call(RespCommand.CLUSTER_NODES), node.address())
+                            .id())) {
                 return false;
             }
             InfoText server = connection.call("INFO", "server").info();

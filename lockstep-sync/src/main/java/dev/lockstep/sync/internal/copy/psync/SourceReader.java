@@ -270,7 +270,8 @@ final class SourceReader implements AutoCloseable {
 
     SourceProcess process() throws RetryLaterException, InterruptedException {
         return SourceProcess.of(
-                call(RespCommand.of("INFO", "server")).info(), call(RespCommand.INFO_REPLICATION).info());
+                call(RespCommand.of("INFO", "server")).info(),
+                call(RespCommand.INFO_REPLICATION).info());
     }
 
     /** @param replies begin with those to DUMP, the expiry query, and TIME if the expiry is relative */
