@@ -1,11 +1,10 @@
 package dev.lockstep.topology.internal.probe;
 
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.internal.observe.TopologyMonitor;
 import java.time.Duration;
 
 /**
- * Receives the {@code INFO} replies with key counts that a {@link TopologyMonitor} periodically fetches from each primary.
+ * Receives the {@code INFO} replies with key counts that a {@code TopologyMonitor} periodically fetches from each primary.
  * Called on the monitor's thread, so it must not block.
  */
 public interface DataListener {

@@ -2,11 +2,10 @@ package dev.lockstep.topology.internal.probe;
 
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
-import dev.lockstep.topology.internal.observe.TopologyMonitor;
 import java.time.Duration;
 
 /**
- * The result of one poll of a data node by a {@link TopologyMonitor}.
+ * The result of one poll of a data node by a {@code TopologyMonitor}.
  *
  * @param changes the node's {@code rdb_changes_since_last_save}, which only data writes increase. It is fetched only while the shard's
  *     primary is missing or suspected of failure; else it is -1
