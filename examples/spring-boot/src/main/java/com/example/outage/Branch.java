@@ -1,12 +1,12 @@
 package com.example.outage;
 
 import com.example.shop.Shop;
+import java.io.IOException;
 import java.math.BigDecimal;
 import java.net.URI;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongSupplier;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -20,8 +20,8 @@ final class Branch implements AutoCloseable {
     private final String name;
     private final Diary diary;
     private final ConfigurableApplicationContext application;
-    private final AtomicBoolean open = new AtomicBoolean(true);
     private final List<Thread> people = new ArrayList<>();
+    private volatile boolean open = true;
 
     /**
      * Opens it.
@@ -58,12 +58,10 @@ final class Branch implements AutoCloseable {
      * @param pause how long each waits between two requests, in milliseconds
      */
     void invite(int customers, long pause) {
-        for (int number = 0; number <= customers; number++) {
-            Browser browser = new Browser(address());
-            Visitor visitor = number == 0
-                    ? new Trader(browser)
-                    : new Customer(browser, JdbcClient.create(new SingleConnectionDataSource(database(), true)));
-            people.add(start(number, visitor, number == 0 ? 10 * pause : pause));
+        admit(0, new Trader(new Browser(address())), 10 * pause);
+        for (int number = 1; number <= customers; number++) {
+            JdbcClient truth = JdbcClient.create(new SingleConnectionDataSource(database(), true));
+            admit(number, new Customer(new Browser(address()), truth), pause);
         }
     }
 
@@ -79,29 +77,30 @@ final class Branch implements AutoCloseable {
                 .single();
     }
 
-    private Thread start(int number, Visitor visitor, long pause) {
-        Thread thread = new Thread(
-                () -> {
-                    try {
-                        while (open.get()) {
-                            visitor.prepare();
-                            diary.begin(number);
-                            diary.end(number, visitor.ask());
-                            Thread.sleep(pause);
-                        }
-                    } catch (InterruptedException e) {
-                        // the shop closes
-                    }
-                },
-                name + "-" + number);
-        thread.setDaemon(true);
-        thread.start();
-        return thread;
+    private void admit(int number, Visitor visitor, long pause) {
+        people.add(Thread.ofPlatform().daemon().name(name + "-" + number).start(() -> visit(number, visitor, pause)));
+    }
+
+    private void visit(int number, Visitor visitor, long pause) {
+        try {
+            while (open) {
+                visitor.prepare();
+                diary.begin(number);
+                try {
+                    diary.end(number, visitor.ask());
+                } catch (IOException _) {
+                    diary.end(number, Outcome.FAILED);
+                }
+                Thread.sleep(pause);
+            }
+        } catch (InterruptedException _) {
+            // the shop closes
+        }
     }
 
     @Override
     public void close() {
-        open.set(false);
+        open = false;
         people.forEach(Thread::interrupt);
         application.close();
     }

@@ -5,7 +5,6 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import java.math.BigDecimal;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import org.springframework.boot.WebApplicationType;
@@ -83,7 +82,7 @@ public class CacheHits {
         }
         System.out.println("| | Median of a hit | Ratio to Spring Boot |");
         System.out.println("|---|---|---|");
-        double plain = runners.get(0).median();
+        double plain = runners.getFirst().median();
         for (Runner runner : runners) {
             System.out.printf(
                     Locale.ROOT,
@@ -95,17 +94,17 @@ public class CacheHits {
     }
 
     private static ConfigurableApplicationContext start(LocalDeployment redis, int database, String... own) {
-        List<String> properties = new ArrayList<>(Arrays.asList(own));
-        properties.add("spring.config.name=none"); // not the shop's
-        properties.add("spring.main.banner-mode=off");
-        properties.add("logging.level.root=warn");
-        properties.add("spring.cache.type=redis");
-        properties.add("spring.data.redis.port=" + redis.primary().port());
-        properties.add("spring.data.redis.database=" + database);
         return new SpringApplicationBuilder(CacheHits.class)
                 .web(WebApplicationType.NONE)
                 .registerShutdownHook(false)
-                .properties(properties.toArray(String[]::new))
+                .properties(
+                        "spring.config.name=none", // not the shop's
+                        "spring.main.banner-mode=off",
+                        "logging.level.root=warn",
+                        "spring.cache.type=redis",
+                        "spring.data.redis.port=" + redis.primary().port(),
+                        "spring.data.redis.database=" + database)
+                .properties(own)
                 .run();
     }
 

@@ -1,6 +1,5 @@
 package com.example.outage;
 
-import java.io.PrintStream;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -39,7 +38,7 @@ public final class Comparison {
                 await(stage::isWhole);
             }
             Thread.sleep(2_000);
-            print(stage.shops(), System.out);
+            print(stage.shops());
             System.out.println("\nTime from each kill to a new primary: " + String.join(", ", outages) + ".");
         }
     }
@@ -58,12 +57,13 @@ public final class Comparison {
         }
     }
 
-    private static void print(List<Branch> shops, PrintStream out) {
-        out.println("| | Requests | Failed | Longest wait | Own writes not read | Prices older than the database |");
-        out.println("|---|---|---|---|---|---|");
+    private static void print(List<Branch> shops) {
+        System.out.println(
+                "| | Requests | Failed | Longest wait | Own writes not read | Prices older than the database |");
+        System.out.println("|---|---|---|---|---|---|");
         for (Branch shop : shops) {
             Diary.Sums sums = shop.diary().sums();
-            out.printf(
+            System.out.printf(
                     Locale.ROOT,
                     "| %s | %,d | %,d | %s | %,d | %,d |%n",
                     NAMES.get(shop.name()),

@@ -38,16 +38,12 @@ final class Customer implements Visitor {
     }
 
     @Override
-    public Outcome ask() throws InterruptedException {
-        try {
-            return switch (steps % 3) {
-                case 1 -> judge(browser.ask("POST", "/cart/pear", Cart.class), items + 1);
-                case 2 -> judge(browser.ask("GET", "/cart", Cart.class), items);
-                default -> judge(browser.ask("GET", "/products", Offer[].class));
-            };
-        } catch (IOException e) {
-            return Outcome.FAILED;
-        }
+    public Outcome ask() throws IOException, InterruptedException {
+        return switch (steps % 3) {
+            case 1 -> judge(browser.ask("POST", "/cart/pear", Cart.class), items + 1);
+            case 2 -> judge(browser.ask("GET", "/cart", Cart.class), items);
+            default -> judge(browser.ask("GET", "/products", Offer[].class));
+        };
     }
 
     /** There may be more than expected: a request that failed may have been executed. */

@@ -1,7 +1,6 @@
 package com.example.outage;
 
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.Deque;
 import java.util.EnumMap;
 import java.util.List;
@@ -72,17 +71,9 @@ final class Diary {
         longest = 0;
     }
 
-    /** The calls that ended after one of them, the first is 1. */
+    /** The calls that ended after one of them, newest first. The first call has the number 1. */
     synchronized List<Call> after(long last) {
-        List<Call> news = new ArrayList<>();
-        for (var newest = calls.descendingIterator(); newest.hasNext(); ) {
-            Call call = newest.next();
-            if (call.number() <= last) {
-                break;
-            }
-            news.add(call);
-        }
-        return news;
+        return calls.reversed().stream().takeWhile(call -> call.number() > last).toList();
     }
 
     /** The requests that wait for an answer, and since when. */

@@ -26,17 +26,12 @@ import tools.jackson.databind.json.JsonMapper;
 /** What one opens in a browser: a picture of all customers, the buttons that kill and that change a price, and the way to the shops themselves. */
 final class Page implements AutoCloseable {
 
-    private static final Map<String, String> FILES = Map.of(
-            "/",
-            "text/html",
-            "/page.css",
-            "text/css",
-            "/page.js",
-            "text/javascript",
-            "/own.js",
-            "text/javascript",
-            "/words.js",
-            "text/javascript");
+    private static final Map<String, String> FILES = Map.ofEntries(
+            Map.entry("/", "text/html"),
+            Map.entry("/page.css", "text/css"),
+            Map.entry("/page.js", "text/javascript"),
+            Map.entry("/own.js", "text/javascript"),
+            Map.entry("/words.js", "text/javascript"));
     private static final List<String> TO_THE_SHOP = List.of("Cookie", "Content-Type");
     private static final List<String> FROM_THE_SHOP = List.of("Set-Cookie", "Content-Type");
 
@@ -79,7 +74,7 @@ final class Page implements AutoCloseable {
         String path = exchange.getRequestURI().getPath();
         String type = FILES.get(path);
         if (type == null) {
-            answer(exchange, 404, "text/plain", ("Not found: " + path).getBytes(UTF_8));
+            answerText(exchange, 404, "Not found: " + path);
             return;
         }
         exchange.getResponseHeaders().set("Content-Security-Policy", "default-src 'self'; img-src data:");
@@ -121,11 +116,7 @@ final class Page implements AutoCloseable {
     /** Answers with the new price in the database of each shop. */
     private void raise(HttpExchange exchange) throws IOException {
         if (!isFromAButton(exchange)) {
-            answer(
-                    exchange,
-                    403,
-                    "text/plain",
-                    "The price can only be raised with the button on the page".getBytes(UTF_8));
+            answerText(exchange, 403, "The price can only be raised with the button on the page");
             return;
         }
         Map<String, Object> prices = new LinkedHashMap<>();
@@ -135,21 +126,13 @@ final class Page implements AutoCloseable {
 
     private void kill(HttpExchange exchange) throws IOException {
         if (!isFromAButton(exchange)) {
-            answer(
-                    exchange,
-                    403,
-                    "text/plain",
-                    "The primary can only be killed with the button on the page".getBytes(UTF_8));
+            answerText(exchange, 403, "The primary can only be killed with the button on the page");
         } else if (!stage.isWhole()) {
-            answer(
-                    exchange,
-                    409,
-                    "text/plain",
-                    "The servers are not in sync yet; try again in a few seconds".getBytes(UTF_8));
+            answerText(exchange, 409, "The servers are not in sync yet; try again in a few seconds");
         } else {
             stage.shops().forEach(shop -> shop.diary().beginSums());
             stage.killPrimary();
-            answer(exchange, 204, "text/plain", new byte[0]);
+            answerText(exchange, 204, "");
         }
     }
 
@@ -173,6 +156,10 @@ final class Page implements AutoCloseable {
         } catch (InterruptedException e) {
             exchange.close();
         }
+    }
+
+    private static void answerText(HttpExchange exchange, int status, String text) throws IOException {
+        answer(exchange, status, "text/plain", text.getBytes(UTF_8));
     }
 
     /** @param type null if the headers already say it */

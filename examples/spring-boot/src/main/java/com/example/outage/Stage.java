@@ -10,6 +10,8 @@ import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -66,25 +68,18 @@ final class Stage implements AutoCloseable {
      * @param own its properties beside those that say where the servers are
      */
     void open(String name, boolean lockstep, Map<String, Object> own) {
-        Map<String, Object> properties = new HashMap<>(Map.of(
-                "spring.datasource.url",
-                database(name),
-                "spring.data.redis.sentinel.master",
-                "mymaster",
-                "spring.data.redis.sentinel.nodes",
-                redis.sentinels().stream()
-                        .map(sentinel -> sentinel.host() + ":" + sentinel.port())
-                        .collect(Collectors.joining(",")),
-                "spring.data.redis.database",
-                shops.size(),
-                "server.shutdown",
-                "immediate",
-                "spring.main.banner-mode",
-                "off",
-                "logging.level.root",
-                "off", // failures are shown
-                "logging.level.org.springframework.boot",
-                "error"));
+        String sentinels = redis.sentinels().stream()
+                .map(sentinel -> sentinel.host() + ":" + sentinel.port())
+                .collect(Collectors.joining(","));
+        Map<String, Object> properties = new HashMap<>();
+        properties.put("spring.datasource.url", database(name));
+        properties.put("spring.data.redis.sentinel.master", "mymaster");
+        properties.put("spring.data.redis.sentinel.nodes", sentinels);
+        properties.put("spring.data.redis.database", shops.size());
+        properties.put("server.shutdown", "immediate");
+        properties.put("spring.main.banner-mode", "off");
+        properties.put("logging.level.root", "off"); // failures are shown
+        properties.put("logging.level.org.springframework.boot", "error");
         properties.put("lockstep.enabled", lockstep);
         properties.putAll(own);
         shops.add(new Branch(name, properties, this::millis));
@@ -145,9 +140,9 @@ final class Stage implements AutoCloseable {
 
     /** Whether there is a primary, and all others follow it. */
     boolean isWhole() {
-        List<Role> roles = List.copyOf(servers().values());
-        return roles.stream().filter(Role.PRIMARY::equals).count() == 1
-                && roles.stream().filter(Role.REPLICA::equals).count() == roles.size() - 1;
+        Collection<Role> roles = servers().values();
+        return Collections.frequency(roles, Role.PRIMARY) == 1
+                && Collections.frequency(roles, Role.REPLICA) == roles.size() - 1;
     }
 
     /** Ends the primary with SIGKILL, and starts it again some seconds later, when another one has taken its place. */

@@ -71,7 +71,7 @@ public final class StartUp {
     }
 
     private static void print(String name, List<List<Long>> starts) {
-        System.out.println(IntStream.range(0, starts.get(0).size())
+        System.out.println(IntStream.range(0, starts.getFirst().size())
                 .mapToObj(column -> median(starts.stream().map(times -> times.get(column))))
                 .map(median -> String.format(Locale.ROOT, "%,d", median))
                 .collect(Collectors.joining(" | ", "| `" + name + "` | ", " |")));

@@ -21,12 +21,8 @@ final class Trader implements Visitor {
     }
 
     @Override
-    public Outcome ask() throws InterruptedException {
-        try {
-            Offer offer = browser.ask("PUT", "/products/cherry?amount=" + amount, Offer.class);
-            return offer.price().amount().compareTo(amount) == 0 ? Outcome.ANSWERED : Outcome.OLD_PRICE;
-        } catch (IOException e) {
-            return Outcome.FAILED;
-        }
+    public Outcome ask() throws IOException, InterruptedException {
+        Offer offer = browser.ask("PUT", "/products/cherry?amount=" + amount, Offer.class);
+        return offer.price().amount().compareTo(amount) == 0 ? Outcome.ANSWERED : Outcome.OLD_PRICE;
     }
 }

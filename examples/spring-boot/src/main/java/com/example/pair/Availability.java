@@ -57,10 +57,8 @@ public final class Availability {
         String scenario = topology.title + ", " + id(fault).replace('-', ' ');
         System.err.println(scenario + " ...");
         try (Testbed testbed = new Testbed(topology)) {
-            testbed.start(variant -> Stream.concat(variant.properties().stream(), properties.stream())
-                    .toList());
-            return new AvailabilityTable(
-                    scenario, fault, testbed.loadDuring(() -> fault.inject(testbed.redis(), testbed.postgres())));
+            testbed.start(properties);
+            return new AvailabilityTable(scenario, fault, testbed.loadDuring(fault));
         }
     }
 

@@ -92,7 +92,7 @@ record AvailabilityTable(String scenario, Fault fault, List<Response> responses)
 
     /** One line for each failed or slow request. */
     String details() {
-        long origin = responses.get(0).sentNanos();
+        long origin = responses.getFirst().sentNanos();
         return responses.stream()
                 .filter(Response::isFailedOrSlow)
                 .map(response -> String.format(

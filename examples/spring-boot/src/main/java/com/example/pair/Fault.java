@@ -8,7 +8,6 @@ import io.lettuce.core.cluster.SlotHash;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
 /** What happens to the servers. In a cluster, a single fault strikes the shard that has the stream and the queue. */
@@ -83,16 +82,17 @@ enum Fault {
     private static void restartShard(LocalDeployment redis, LocalServer primary) {
         List<LocalServer> replicas = redis.replicas(primary);
         replicas.forEach(Fault::restart);
-        await(
-                "the failover to be accepted",
-                () -> "OK"
-                        .equals(
-                                redis.sentinels().isEmpty()
-                                        ? replicas.get(0).command("CLUSTER", "FAILOVER")
-                                        : redis.sentinels().get(0).command("SENTINEL", "FAILOVER", "mymaster")));
+        await("the failover to be accepted", () -> orderFailover(redis, replicas.getFirst()));
         awaitPromotion(replicas);
         awaitInSync(primary);
         restart(primary);
+    }
+
+    private static boolean orderFailover(LocalDeployment redis, LocalServer replica) {
+        Object reply = redis.sentinels().isEmpty()
+                ? replica.command("CLUSTER", "FAILOVER")
+                : redis.sentinels().getFirst().command("SENTINEL", "FAILOVER", "mymaster");
+        return "OK".equals(reply);
     }
 
     private static void restart(LocalServer replica) {
@@ -134,7 +134,7 @@ enum Fault {
 
     static void sleep(Duration time) {
         try {
-            TimeUnit.NANOSECONDS.sleep(time.toNanos());
+            Thread.sleep(time);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IllegalStateException(e);

@@ -31,10 +31,6 @@ final class ShopProcess implements AutoCloseable {
     private final CompletableFuture<String> port = new CompletableFuture<>();
 
     ShopProcess(Variant variant, List<String> properties) {
-        this(variant, properties, System.getProperty("java.class.path"));
-    }
-
-    ShopProcess(Variant variant, List<String> properties, String classPath) {
         this.variant = variant;
         this.process = LocalProcess.start(folder -> {
             List<String> command = new ArrayList<>(List.of(
@@ -44,16 +40,14 @@ final class ShopProcess implements AutoCloseable {
                     "-XX:-UsePerfData",
                     "-Djava.io.tmpdir=" + folder,
                     "-cp",
-                    classPath,
+                    System.getProperty("java.class.path"),
                     ShopApplication.class.getName(),
                     "--spring.config.name=pair",
                     "--spring.application.name=" + variant));
             properties.forEach(property -> command.add("--" + property));
             return command;
         });
-        Thread reader = new Thread(this::readOutput, "output-" + variant);
-        reader.setDaemon(true);
-        reader.start();
+        Thread.ofPlatform().daemon().name("output-" + variant).start(this::readOutput);
     }
 
     private void readOutput() {
@@ -113,12 +107,8 @@ final class ShopProcess implements AutoCloseable {
                     reply.headers()
                             .firstValue("Set-Cookie")
                             .ifPresent(set -> sessionCookies.putIfAbsent(item, set.split(";", 2)[0]));
-                    return new Response(
-                            variant,
-                            kind,
-                            sentNanos,
-                            latency,
-                            reply.statusCode() == 200 ? null : reply.statusCode() + " " + reply.body());
+                    String failure = reply.statusCode() == 200 ? null : reply.statusCode() + " " + reply.body();
+                    return new Response(variant, kind, sentNanos, latency, failure);
                 });
     }
 

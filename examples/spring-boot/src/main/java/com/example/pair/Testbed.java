@@ -10,7 +10,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Function;
 import java.util.regex.Pattern;
 import org.springframework.jdbc.core.simple.JdbcClient;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
@@ -38,16 +37,8 @@ final class Testbed implements AutoCloseable {
         }
     }
 
-    LocalDeployment redis() {
-        return redis;
-    }
-
-    LocalDatabase postgres() {
-        return postgres;
-    }
-
-    /** Starts the applications, and returns once all of them answer every kind of request in time. */
-    void start(Function<Variant, List<String>> propertiesOf) {
+    /** Starts the applications with these further properties, and returns once all of them answer every kind of request in time. */
+    void start(List<String> commonProperties) {
         for (Variant variant : Variant.values()) {
             String database = variant.name().toLowerCase(Locale.ROOT);
             JdbcClient.create(new DriverManagerDataSource(postgres.url("postgres")))
@@ -55,7 +46,8 @@ final class Testbed implements AutoCloseable {
                     .update();
             List<String> properties = new ArrayList<>(topology.properties(redis));
             properties.add("spring.datasource.url=" + postgres.url(database));
-            properties.addAll(propertiesOf.apply(variant));
+            properties.addAll(variant.properties());
+            properties.addAll(commonProperties);
             shops.add(new ShopProcess(variant, properties));
         }
         shops.forEach(ShopProcess::prepare);
@@ -82,8 +74,12 @@ final class Testbed implements AutoCloseable {
                 .forEach(client -> server.command("CLIENT", "KILL", "ID", client.group(1)));
     }
 
+    List<Response> loadDuring(Fault fault) {
+        return loadDuring(() -> fault.inject(redis, postgres));
+    }
+
     /** Sends all applications the same requests while the action runs. The rate is fixed, however long they take to answer. */
-    List<Response> loadDuring(Runnable action) {
+    private List<Response> loadDuring(Runnable action) {
         List<RequestKind> second = new ArrayList<>();
         topology.requestKinds().forEach(kind -> second.addAll(Collections.nCopies(kind.perSecond, kind)));
         Random random = new Random(1);

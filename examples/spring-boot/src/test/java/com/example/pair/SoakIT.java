@@ -141,7 +141,7 @@ class SoakIT {
                 "server.tomcat.processor-cache=0", // this pool would grow with each new peak of requests
                 "server.tomcat.threads.max=16",
                 "server.tomcat.threads.min-spare=16"));
-        shop = new ShopProcess(Variant.DATABASE_CACHE, properties, System.getProperty("java.class.path"));
+        shop = new ShopProcess(Variant.DATABASE_CACHE, properties);
         processes.add(shop);
         pids.put("shop", shop.pid());
         shop.prepare();
