@@ -196,22 +196,14 @@ public final class DatabaseCosts {
 
     private double[] round(Callers.Call call, int threads) throws InterruptedException {
         double requests = ServerCounters.of(redis).requests();
-        double statements = statements();
+        double statements = products.statements();
         Callers.Result result = Callers.measure(threads, options.number("--millis"), call);
         double count = result.count();
         return new double[] {
             count * 1e9 / result.elapsedNanos(),
             result.medianNanos() / 1e3,
             (ServerCounters.of(redis).requests() - requests) / count,
-            (statements() - statements) / count
+            (products.statements() - statements) / count
         };
-    }
-
-    private double statements() {
-        try {
-            return products.statements();
-        } catch (SQLException e) {
-            throw new IllegalStateException("Cannot read the statement statistics of PostgreSQL", e);
-        }
     }
 }

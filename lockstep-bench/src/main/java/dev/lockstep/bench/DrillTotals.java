@@ -45,11 +45,12 @@ public final class DrillTotals {
     }
 
     private String markdown() {
-        text.append("**%d of %d drills were VALID.**".formatted(count(drills, "VALID"), drills.size()));
-        drills.stream()
-                .filter(drill -> !verdict(drill).equals("VALID"))
-                .forEach(drill -> text.append(
-                        " `%s` was %s.".formatted(drill.required("command").asString(), verdict(drill))));
+        List<JsonNode> notValid =
+                drills.stream().filter(drill -> !verdict(drill).equals("VALID")).toList();
+        text.append("**%d of %d drills were VALID.**".formatted(drills.size() - notValid.size(), drills.size()));
+        for (JsonNode drill : notValid) {
+            text.append(" `%s` was %s.".formatted(drill.required("command").asString(), verdict(drill)));
+        }
         JsonNode first = drills.getFirst();
         // The JSON's fields show the kind of drill: "findings" for sync, "clients" for Redis clients, otherwise
         // database caches.
@@ -240,12 +241,6 @@ public final class DrillTotals {
 
     private void row(String name, List<String> cells) {
         text.append("\n| " + name + " | " + String.join(" | ", cells) + " |");
-    }
-
-    private static long count(List<JsonNode> results, String verdict) {
-        return results.stream()
-                .filter(result -> verdict(result).equals(verdict))
-                .count();
     }
 
     private static String verdict(JsonNode result) {

@@ -1,6 +1,7 @@
 package dev.lockstep.bench;
 
 import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
 
 /** The keys of the load, all with the same value of 100 bytes. */
 final class Keys {
@@ -9,13 +10,8 @@ final class Keys {
 
     private static final int COUNT = 10_000;
 
-    private static final String[] NAMES = new String[COUNT];
-
-    static {
-        for (int i = 0; i < COUNT; i++) {
-            NAMES[i] = "bench:" + i;
-        }
-    }
+    private static final String[] NAMES =
+            IntStream.range(0, COUNT).mapToObj(i -> "bench:" + i).toArray(String[]::new);
 
     private Keys() {}
 

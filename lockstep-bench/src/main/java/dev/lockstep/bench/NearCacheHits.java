@@ -9,6 +9,7 @@ import dev.lockstep.nearcache.NearCacheSpec;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
@@ -46,7 +47,7 @@ public final class NearCacheHits {
     private final NearCache<String, String> near;
     private final Options options;
 
-    private record NamedCache(String name, Function<String, @Nullable String> get) {}
+    record NamedCache(String name, Function<String, @Nullable String> get) {}
 
     private NearCacheHits(Lockstep cache, NearCache<String, String> near, Options options) {
         this.near = near;
@@ -75,11 +76,10 @@ public final class NearCacheHits {
             var hits = new NearCacheHits(cache, near, options);
             hits.fill();
             redisson.fill(hits.keys);
-            List<NamedCache> others = List.of(
-                    new NamedCache("Caffeine with size limit and TTL", hits.bySizeAndAge::getIfPresent),
-                    new NamedCache("Caffeine with size limit", hits.bySize::getIfPresent),
-                    new NamedCache(RedissonLocalMaps.BY_OBJECT, redisson.byObject()::get),
-                    new NamedCache(RedissonLocalMaps.IN_CAFFEINE, redisson.inCaffeine()::get));
+            List<NamedCache> others = new ArrayList<>();
+            others.add(new NamedCache("Caffeine with size limit and TTL", hits.bySizeAndAge::getIfPresent));
+            others.add(new NamedCache("Caffeine with size limit", hits.bySize::getIfPresent));
+            others.addAll(redisson.caches());
             for (int threads : new int[] {1, 2}) {
                 for (NamedCache other : others) {
                     hits.compare(threads, other, results);

@@ -94,12 +94,14 @@ final class Products implements AutoCloseable {
     }
 
     /** How many statements the server has executed, BEGIN and COMMIT aside. */
-    double statements() throws SQLException {
+    double statements() {
         try (Connection connection = pool.getConnection();
                 Statement statement = connection.createStatement();
                 ResultSet row = statement.executeQuery("select sum(calls) from pg_stat_statements")) {
             row.next();
             return row.getDouble(1);
+        } catch (SQLException e) {
+            throw new IllegalStateException("Cannot read the statement statistics of PostgreSQL", e);
         }
     }
 

@@ -1,7 +1,9 @@
 package dev.lockstep.bench;
 
+import dev.lockstep.bench.NearCacheHits.NamedCache;
 import dev.lockstep.local.LocalServer;
 import java.time.Duration;
+import java.util.List;
 import org.redisson.Redisson;
 import org.redisson.api.RLocalCachedMap;
 import org.redisson.api.RedissonClient;
@@ -11,9 +13,6 @@ import org.redisson.config.Config;
 
 /** Redisson on one server, with two maps that it caches in this process. */
 final class RedissonLocalMaps implements AutoCloseable {
-
-    static final String BY_OBJECT = "Redisson RLocalCachedMap, LRU and TTL, object as cache key";
-    static final String IN_CAFFEINE = "Redisson RLocalCachedMap, Caffeine provider, size limit and TTL";
 
     private final RedissonClient client;
     private final RLocalCachedMap<String, String> byObject;
@@ -46,12 +45,10 @@ final class RedissonLocalMaps implements AutoCloseable {
         }
     }
 
-    RLocalCachedMap<String, String> byObject() {
-        return byObject;
-    }
-
-    RLocalCachedMap<String, String> inCaffeine() {
-        return inCaffeine;
+    List<NamedCache> caches() {
+        return List.of(
+                new NamedCache("Redisson RLocalCachedMap, LRU and TTL, object as cache key", byObject::get),
+                new NamedCache("Redisson RLocalCachedMap, Caffeine provider, size limit and TTL", inCaffeine::get));
     }
 
     @Override
