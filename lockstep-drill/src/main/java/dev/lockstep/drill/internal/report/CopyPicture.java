@@ -3,6 +3,7 @@ package dev.lockstep.drill.internal.report;
 import dev.lockstep.drill.CopyResult;
 import dev.lockstep.drill.CopyResult.Sample;
 import dev.lockstep.sync.SyncProgress;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
@@ -94,19 +95,12 @@ public final class CopyPicture {
     private void drawLag() {
         double maxLagBytes = Math.max(
                 1, result.samples().stream().mapToLong(Sample::lagBytes).max().orElse(1));
-        StringBuilder points = new StringBuilder();
+        List<String> points = new ArrayList<>();
         for (Sample sample : result.samples()) {
-            appendPoint(
-                    points,
-                    axis.x(sample.atNanos()),
-                    LAG_TOP + CHART_HEIGHT - sample.lagBytes() / maxLagBytes * CHART_HEIGHT);
+            double height = sample.lagBytes() / maxLagBytes * CHART_HEIGHT;
+            points.add(point(sample.atNanos(), LAG_TOP + CHART_HEIGHT - height));
         }
-        drawChart(
-                LAG_TOP,
-                "lag",
-                Formats.number(Math.round(maxLagBytes / 1024)) + " KiB",
-                "var(--bad)",
-                points.toString());
+        drawChart(LAG_TOP, "lag", Formats.number(Math.round(maxLagBytes / 1024)) + " KiB", "var(--bad)", points);
     }
 
     /** Draws the acknowledged writes per second. The rate between two consecutive samples fills the buckets that they span. */
@@ -123,25 +117,23 @@ public final class CopyPicture {
             }
         }
         double maxRate = Arrays.stream(rates).reduce(1, Math::max);
-        StringBuilder points = new StringBuilder();
+        List<String> points = new ArrayList<>();
         for (int i = 0; i < BUCKETS; i++) {
-            appendPoint(
-                    points,
-                    axis.x(lengthNanos * i / BUCKETS),
-                    WRITES_TOP + CHART_HEIGHT - rates[i] / maxRate * (CHART_HEIGHT - 20));
+            double height = rates[i] / maxRate * (CHART_HEIGHT - 20);
+            points.add(point(lengthNanos * i / BUCKETS, WRITES_TOP + CHART_HEIGHT - height));
         }
-        drawChart(WRITES_TOP, "writes", Formats.number(Math.round(maxRate)) + " /s", "var(--write)", points.toString());
+        drawChart(WRITES_TOP, "writes", Formats.number(Math.round(maxRate)) + " /s", "var(--write)", points);
     }
 
     private int bucket(long nanos) {
         return Math.clamp(nanos * BUCKETS / lengthNanos, 0, BUCKETS - 1);
     }
 
-    private static void appendPoint(StringBuilder points, double x, double y) {
-        points.append(String.format(Locale.ROOT, "%.1f,%.1f ", x, y));
+    private String point(long atNanos, double y) {
+        return String.format(Locale.ROOT, "%.1f,%.1f", axis.x(atNanos), y);
     }
 
-    private void drawChart(double top, String name, String maxLabel, String stroke, String points) {
+    private void drawChart(double top, String name, String maxLabel, String stroke, List<String> points) {
         svg.add(
                 "<text x=\"%.0f\" y=\"%.1f\" text-anchor=\"end\">%s</text>",
                 TimeAxis.LEFT - 10, top + CHART_HEIGHT / 2, name);
@@ -150,7 +142,7 @@ public final class CopyPicture {
                 TimeAxis.LEFT - 10, top + CHART_HEIGHT / 2 + 16, maxLabel);
         svg.add(
                 "<polyline fill=\"none\" stroke=\"" + stroke + "\" stroke-width=\"1.5\" points=\"%s\"/>",
-                points.strip());
+                String.join(" ", points));
         svg.add(
                 "<line x1=\"%.0f\" x2=\"%.0f\" y1=\"%.1f\" y2=\"%.1f\" stroke=\"var(--line)\"/>",
                 TimeAxis.LEFT, TimeAxis.RIGHT, top + CHART_HEIGHT, top + CHART_HEIGHT);

@@ -64,8 +64,7 @@ public final class Headline {
     public static String lead(DrillResult result) {
         List<String> sentences = new ArrayList<>();
         if (result.verdict().kind() == Verdict.Kind.UNKNOWN) {
-            sentences.addAll(
-                    result.verdict().reasons().stream().map(r -> r + ".").toList());
+            result.verdict().reasons().forEach(reason -> sentences.add(reason + "."));
         }
         if (serversLostWrites(result)) {
             sentences.add(EMPTY_PRIMARY_NOTE);

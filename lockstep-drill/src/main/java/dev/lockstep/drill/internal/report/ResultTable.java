@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
+import java.util.stream.Stream;
 
 /**
  * The table of a drill's results, as data, text or HTML. Its first row has the verdicts.
@@ -77,14 +78,8 @@ public final class ResultTable<T> {
     /** The rows as text of a fixed width, below the names of their columns. */
     public String text() {
         List<List<String>> grid = new ArrayList<>();
-        List<String> header = new ArrayList<>(List.of(""));
-        header.addAll(columnNames());
-        grid.add(header);
-        for (Row row : rows()) {
-            List<String> line = new ArrayList<>(List.of(row.title()));
-            line.addAll(row.cells());
-            grid.add(line);
-        }
+        grid.add(titled("", columnNames()));
+        rows().forEach(row -> grid.add(titled(row.title(), row.cells())));
         StringBuilder text = new StringBuilder();
         for (List<String> line : grid) {
             for (int column = 0; column < line.size(); column++) {
@@ -96,6 +91,10 @@ public final class ResultTable<T> {
             text.append('\n');
         }
         return text.toString();
+    }
+
+    private static List<String> titled(String title, List<String> cells) {
+        return Stream.concat(Stream.of(title), cells.stream()).toList();
     }
 
     private static int width(List<List<String>> grid, int column) {

@@ -74,12 +74,9 @@ public final class TimelinePicture {
         for (int i = 0; i < nodes.size(); i++) {
             drawLane(nodes.get(i), LANES_TOP + i * LANE_HEIGHT);
         }
-        int peak = charts.stream()
-                .mapToInt(TimelinePicture::maxCallsPerBucket)
-                .max()
-                .orElse(1);
+        int peak = maxCallsPerBucket();
         for (int i = 0; i < charts.size(); i++) {
-            drawChart(charts.get(i), chartsTop + i * (CHART_HEIGHT + CHART_GAP), Math.max(1, peak));
+            drawChart(charts.get(i), chartsTop + i * (CHART_HEIGHT + CHART_GAP), peak);
         }
         svg.add(
                 "<line id=\"hair\" y1=\"30\" y2=\"%.0f\" stroke=\"var(--soft)\" style=\"display:none\"/></svg>",
@@ -168,12 +165,14 @@ public final class TimelinePicture {
         };
     }
 
-    private static int maxCallsPerBucket(Chart chart) {
-        Throughput throughput = chart.calls();
-        int peak = 0;
-        for (int i = 0; i < throughput.reads().size(); i++) {
-            peak = Math.max(
-                    peak, throughput.reads().get(i) + throughput.writes().get(i));
+    /** The most calls in a bucket of any chart, so that all have the same scale; at least 1. */
+    private int maxCallsPerBucket() {
+        int peak = 1;
+        for (Chart chart : charts) {
+            Throughput calls = chart.calls();
+            for (int i = 0; i < calls.reads().size(); i++) {
+                peak = Math.max(peak, calls.reads().get(i) + calls.writes().get(i));
+            }
         }
         return peak;
     }
