@@ -108,7 +108,7 @@ final class SyncProcess implements AutoCloseable {
 
     private IllegalStateException failure() throws IOException {
         List<String> lines = Files.readAllLines(log);
-        return new IllegalStateException("'lockstep sync' " + (process.isAlive() ? "timed out" : "exited")
+        return new IllegalStateException("The command " + (process.isAlive() ? "timed out" : "exited")
                 + " during the benchmark. Its last output was:\n"
                 + String.join("\n", lines.subList(Math.max(0, lines.size() - 5), lines.size())));
     }

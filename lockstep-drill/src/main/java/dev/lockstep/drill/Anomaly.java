@@ -38,7 +38,7 @@ public enum Anomaly {
         this.meaning = meaning;
     }
 
-    /** A few words for a table, such as {@code own write not read}. */
+    /** A few words for a table, such as {@code read-your-writes violation}. */
     public String title() {
         return title;
     }

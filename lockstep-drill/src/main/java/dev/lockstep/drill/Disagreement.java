@@ -26,12 +26,12 @@ public enum Disagreement {
         this.meaning = meaning;
     }
 
-    /** A few words for a table, such as {@code old reads}. */
+    /** A few words for a table, such as {@code stale reads}. */
     public String title() {
         return title;
     }
 
-    /** Such as {@code 1 old read}. */
+    /** Such as {@code 1 stale read}. */
     String formatCount(long number) {
         return Formats.number(number) + " " + (number == 1 ? singular : title);
     }
