@@ -143,7 +143,7 @@ public final class CacheSpec<V> {
      * has no effect on {@link Agreement#SOON_EQUAL}, whose hits never need the database.
      */
     public CacheSpec<V> staleIfError(Duration time) {
-        // Other reads trust the gate for a second, so less would do nothing. It is probably a missing unit.
+        // Any cache bridges a second of an outage, so a shorter time would do nothing, and probably lacks its unit.
         Duration min = time.isZero() ? Duration.ZERO : MIN_STALE_IF_ERROR;
         return with(Time.STALE_IF_ERROR, requireInRange("staleIfError", time, min));
     }

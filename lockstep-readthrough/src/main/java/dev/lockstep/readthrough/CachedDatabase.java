@@ -224,6 +224,7 @@ public final class CachedDatabase implements AutoCloseable {
             if (follow == null) {
                 throw e;
             }
+            // Add to the message what the change log lacks too, which would otherwise cost a second failed start.
             ChangeLogSettings settings = cacheFactory.changeLogSettings();
             throw new GateFailures(dedicatedSource, settings, timeAndRandom)
                     .complete(e, cache, follow.isAuto() ? settings.useTables() : follow.rules());
@@ -253,7 +254,7 @@ public final class CachedDatabase implements AutoCloseable {
             throw new IllegalArgumentException(
                     "The cache '" + name + "' has refreshAhead, but no loader. Add a loader, or remove refreshAhead");
         }
-        return createCache(name, namespace, null, spec);
+        return createCache(name, namespace, /* loader= */ null, spec);
     }
 
     /**
@@ -297,15 +298,13 @@ public final class CachedDatabase implements AutoCloseable {
     }
 
     private synchronized WriterTransactions getOrCreateTransactions() throws SQLException {
-        WriterTransactions current = transactions;
-        if (current == null) {
-            current = new WriterTransactions(
+        if (transactions == null) {
+            transactions = new WriterTransactions(
                     new DatabaseGate(
                             dedicatedSource, redis::topology, timeAndRandom.nanoClock(), timeAndRandom.uniqueIds()),
                     timeAndRandom.nanoClock());
-            transactions = current;
         }
-        return current;
+        return transactions;
     }
 
     /** Returns its connection to the pool. From then on its caches bypass Redis, and their writers fail. */

@@ -71,8 +71,7 @@ public final class Changes {
         Keyspace keyspace = cache.keyspace();
         RedisKey redisKey = keyspace.valueKeyOf(key);
         Set<RedisKey> deleted = keysByLock.getOrDefault(keyspace.lockId(), Set.of());
-        // A value is outdated if its own key is deleted, if its namespace is cleared, or if a parent namespace is
-        // cleared.
+        // A value is outdated if its own key is deleted, or if its namespace or a parent namespace is cleared.
         return deleted.contains(redisKey)
                 || deleted.contains(keyspace.generationKeyFor(redisKey))
                 || keyspace.parents().stream()
@@ -168,7 +167,7 @@ public final class Changes {
      */
     public void afterCommit() {
         keysByCache.keySet().stream()
-                .filter(cache -> cache.invalidator() == null)
+                .filter(cache -> cache.invalidator() == null) // soon-equal
                 .forEach(this::delete);
     }
 
@@ -207,6 +206,7 @@ public final class Changes {
      */
     public void committed() {
         Duration wait = invalidateCommitted();
+        // Any cache can do the waiting: it only supplies the clock.
         keysByCache.keySet().stream().findAny().ifPresent(cache -> cache.sleepUninterruptibly(wait.toNanos()));
         afterCommit();
     }
@@ -219,9 +219,9 @@ public final class Changes {
      */
     public Duration invalidateCommitted() {
         try {
-            return invalidateWithoutWaiting(null);
+            return invalidateWithoutWaiting(/* transaction= */ null);
         } catch (SQLException e) {
-            // The database is unreachable: just delete in Redis.
+            // The database is unreachable. Delete in Redis, and report the longest lease of a near cache as the wait.
             long leaseNanos = 0;
             for (ReadThrough<?, ?> cache : keysByCache.keySet()) {
                 Invalidator invalidator = cache.invalidator();

@@ -35,10 +35,10 @@ public final class PrimaryCheck {
         NO_PRIMARY
     }
 
-    /**
-     * Shared by all loads of the database. Remembers each connection's last check, and provides the verifier. The verifier queries a
-     * connection's <em>origin</em>: the server that answers its reads, and that server's role.
-     */
+    /* A verifier queries the "origin" of a connection: the server that answers its reads, and that server's role. Two roles have all
+     * commits, and so count as Outcome.PRIMARY: the known PRIMARY, and a SUCCESSOR, which was promoted without this process knowing yet. */
+
+    /** Shared by all loads of the database. Remembers each connection's last check, and provides the verifier. */
     private final ConnectionChecks checks;
     /** Which servers to avoid: only former primaries, or also replicas. */
     private final PrimarySearch.Goal goal;
@@ -48,8 +48,8 @@ public final class PrimaryCheck {
     /** How often the primary had changed when the load began. */
     private long initialChangeCount;
 
-    /** The last server other than the primary that answered the load; null if there was none. */
-    private @Nullable ReadOrigin nonPrimaryOrigin;
+    /** The last server that answered the load although it may lack commits; null if there was none. */
+    private @Nullable ReadOrigin staleOrigin;
 
     /** Where the physical connections led before the load used them. */
     private final IdentityHashMap<Connection, ReadOrigin> originsBeforeLoad = new IdentityHashMap<>(2);
@@ -57,16 +57,16 @@ public final class PrimaryCheck {
     /** For each physical connection that {@code markIfIdle} found idle: how many write statements its session had run by then. */
     private final IdentityHashMap<Connection, OptionalLong> writesWhenIdle = new IdentityHashMap<>(2);
 
-    /** Whether a statement ran in a transaction that makes a read/write-splitting proxy use the primary. */
+    /** A statement was <em>pinned</em>: it ran in a transaction that keeps a proxy from sending it to a replica. Its origin is recorded. */
     private boolean ranPinned;
 
-    /** Whether a statement ran without such a transaction, so that a proxy could have sent it to a replica. */
+    /** A statement was not pinned, since no proxy was known. If one is detected later, the outcome is UNSURE. */
     private boolean ranUnpinned;
 
-    /** Whether a statement ran on a server that was not known as the primary then. */
+    /** A statement ran on a server whose role was unknown. If the primary changes, that may have been a replica: the outcome is UNSURE. */
     private boolean ranUnverified;
 
-    /** Whether a check failed or was inconclusive, which makes the outcome {@link Outcome#UNSURE}. */
+    /** A check has failed, or could not tell where the load ran. The outcome is UNSURE. */
     private boolean inconclusive;
 
     PrimaryCheck(ConnectionChecks checks, PrimarySearch.Goal goal) {
@@ -82,8 +82,9 @@ public final class PrimaryCheck {
 
     /** Resets the outcome, before the load runs again. */
     public void restart() {
+        // The search stays, so that all runs share its limit. The idle marks stay, since the lookup is not repeated.
         initialChangeCount = checks.primaryChangeCount();
-        nonPrimaryOrigin = null;
+        staleOrigin = null;
         originsBeforeLoad.clear();
         ranPinned = false;
         ranUnpinned = false;
@@ -110,7 +111,7 @@ public final class PrimaryCheck {
             }
             long changeCount = verifier.tracker.changeCount();
             ReadOrigin origin = verifier.originOf(connection);
-            // An unknown server may be a newly promoted primary (a successor).
+            // Before a server is discarded as a replica, check whether it has just been promoted.
             if (!allowsReplicas()) {
                 origin = verifier.checkForSuccessor(connection, origin);
             }
@@ -118,7 +119,10 @@ public final class PrimaryCheck {
                 Sql.discard(connection); // opened for the primary, which has been demoted
                 return true;
             }
-            if (getOrStartSearch(verifier).discardIfWrongServer(connection, origin)) {
+            if (search == null) {
+                search = new PrimarySearch(verifier.failedSearches, goal);
+            }
+            if (search.discardIfWrongServer(connection, origin)) {
                 return true;
             }
             originsBeforeLoad.put(physical, origin);
@@ -133,10 +137,7 @@ public final class PrimaryCheck {
         return false;
     }
 
-    /**
-     * Accepts a primary ({@code hasAllCommits}), a replica to which the application's DataSource evidently leads on purpose, and any other
-     * replica if replicas are allowed.
-     */
+    /** Accepts a primary, a replica to which the DataSource evidently leads on purpose, and any other replica if replicas are allowed. */
     private boolean isAcceptable(ReadOrigin origin, PrimaryVerifier verifier) {
         return origin.hasAllCommits()
                 || verifier.failedSearches.isIntendedReplica(origin.server())
@@ -145,15 +146,6 @@ public final class PrimaryCheck {
 
     private boolean allowsReplicas() {
         return goal == PrimarySearch.Goal.NO_FORMER_PRIMARY;
-    }
-
-    private PrimarySearch getOrStartSearch(PrimaryVerifier verifier) {
-        PrimarySearch current = search;
-        if (current == null) {
-            current = new PrimarySearch(verifier.failedSearches, goal);
-            search = current;
-        }
-        return current;
     }
 
     /** Whether a proxy was seen to send reads to replicas, so that only {@linkplain #prepare prepared} statements reach the primary. */
@@ -180,7 +172,7 @@ public final class PrimaryCheck {
             }
             ranUnpinned = true;
             Connection physical = Sql.physicalConnection(connection);
-            // If a demotion could go unnoticed, an earlier load's check is not enough, so query the server now.
+            // If this process could miss a demotion, an earlier load's check is not enough, so query the server now.
             if (verifier.tracker.mayMissChanges() && !originsBeforeLoad.containsKey(physical)) {
                 originsBeforeLoad.put(physical, verifier.originOf(connection));
             }
@@ -212,8 +204,7 @@ public final class PrimaryCheck {
     public boolean markIfIdle(Connection connection) {
         try {
             OptionalLong writes = mayBeIdle(connection) ? MysqlSession.writeCount(connection) : OptionalLong.empty();
-            // The driver's in-transaction flag is stale after a failed statement. The query above refreshed it, so
-            // check again.
+            // Check again: the driver's in-transaction flag is stale after a failed statement, until the next query.
             if (writes.isEmpty() || !mayBeIdle(connection)) {
                 return false;
             }
@@ -225,8 +216,8 @@ public final class PrimaryCheck {
     }
 
     /**
-     * Whether the transaction has written nothing since {@link #markIfIdle}. The driver's in-transaction flag must be set by now. Otherwise
-     * a proxy may never set the flag, and the transaction may only have appeared idle.
+     * Whether the transaction has written nothing since {@link #markIfIdle}. The driver's in-transaction flag must be set by now. If it is
+     * not, a proxy may be hiding the flag, and the transaction only appeared idle.
      */
     private boolean hasOnlyReadSinceIdle(Connection connection) throws SQLException {
         OptionalLong writes = writesWhenIdle.get(Sql.physicalConnection(connection));
@@ -236,8 +227,8 @@ public final class PrimaryCheck {
     }
 
     /**
-     * Whether a value read on this connection may be {@linkplain Lookup#fill cached}: the primary must have answered, with committed data.
-     * Returns false if that is uncertain.
+     * Checks a connection after the load, and records the result in the {@link #outcome}. Returns whether its value may be {@linkplain
+     * Lookup#fill cached}: the primary must have answered, with committed data. Returns false if that is uncertain.
      *
      * @param predatesLookup whether the connection's transaction began before the cache lookup
      */
@@ -249,21 +240,11 @@ public final class PrimaryCheck {
             if (!ranPinned) {
                 PrimaryVerifier.ServerStatus status = verifier.queryReadRoute(connection);
                 forbidsDirtyReads = status.forbidsDirtyReads();
-                ReadOrigin origin = verifier.originOf(connection, status);
-                recordOrigin(origin);
-                // A newly found primary may still have been a replica when the load ran.
-                inconclusive |= ranUnverified && origin.kind() == ReadOrigin.Kind.SUCCESSOR;
-                // Behind a proxy, load and check may have been routed differently.
-                inconclusive |= !predatesLookup && verifier.isReadWriteSplit();
-                // Do not cache, and force a new check before this connection's next load.
-                if (origin.kind() != ReadOrigin.Kind.PRIMARY || verifier.isReadWriteSplit()) {
-                    checks.lastChecks.computeIfPresent(
-                            Sql.physicalConnection(connection), (any, lastCheck) -> lastCheck.outdated());
+                if (!confirmPrimary(connection, verifier.originOf(connection, status), verifier, predatesLookup)) {
                     return false;
                 }
             }
-            // A transaction that was still idle after the lookup, and has only read since, counts as begun after the
-            // lookup.
+            // A transaction that was idle after the lookup, and has only read since, does not predate the lookup.
             return outcome() == Outcome.PRIMARY
                     && checks.readsLatestCommitted(
                             connection, predatesLookup && !hasOnlyReadSinceIdle(connection), forbidsDirtyReads);
@@ -271,6 +252,23 @@ public final class PrimaryCheck {
             inconclusive |= ranUnverified;
             return false;
         }
+    }
+
+    /** Records the origin that was queried after the load. Returns true only for the known primary, reached without a proxy. */
+    private boolean confirmPrimary(
+            Connection connection, ReadOrigin origin, PrimaryVerifier verifier, boolean predatesLookup)
+            throws SQLException {
+        recordOrigin(origin);
+        // A successor may still have been a replica when the load ran.
+        inconclusive |= ranUnverified && origin.kind() == ReadOrigin.Kind.SUCCESSOR;
+        // A proxy may have sent the load to another server than this query.
+        inconclusive |= !predatesLookup && verifier.isReadWriteSplit();
+        if (origin.kind() == ReadOrigin.Kind.PRIMARY && !verifier.isReadWriteSplit()) {
+            return true;
+        }
+        // Force a new check before this connection's next load.
+        checks.lastChecks.computeIfPresent(Sql.physicalConnection(connection), (any, last) -> last.outdated());
+        return false;
     }
 
     /** Whether a connection was seen to lead to the server that is still the primary. Sends no query. */
@@ -288,13 +286,13 @@ public final class PrimaryCheck {
 
     private void recordOrigin(ReadOrigin origin) {
         if (!origin.hasAllCommits()) {
-            nonPrimaryOrigin = origin;
+            staleOrigin = origin;
         }
     }
 
     /** Which kind of server has answered since this check was created or restarted. */
     public Outcome outcome() {
-        ReadOrigin origin = nonPrimaryOrigin;
+        ReadOrigin origin = staleOrigin;
         PrimaryVerifier verifier = checks.currentVerifier();
         boolean mayHaveBeenRerouted = ranUnpinned && isBehindProxy();
         boolean mayHaveBeenPromoted = ranUnverified && initialChangeCount != checks.primaryChangeCount();

@@ -56,7 +56,7 @@ public final class ReadThrough<K, V> {
     /** How long a deletion is retried. Each attempt waits out a failover. */
     private static final long DELETE_RETRY_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-    /** How the keys of a view relate to the rules of a followed cache. */
+    /** How the keys of a view relate to the rules of a followed cache: the arguments of {@code followedBy}. */
     private record KeyOrigin<K>(List<FollowRule> rules, String prefix, Function<? super K, ?> columnValues) {}
 
     /** The cache that this object is a view of, or this object. */
@@ -69,13 +69,9 @@ public final class ReadThrough<K, V> {
     /** Builds the Redis keys of this object's namespace. */
     private final Keyspace keyspace;
 
-    /** Null if any rule may apply. */
+    // For a followed cache. Set by followedBy() (null if any rule may apply), fromDefaultSchema() and calledBy().
     private final @Nullable KeyOrigin<K> keyOrigin;
-
-    /** Whether this view's namespace is known to be no tenant's. */
     private final boolean readsDefaultSchema;
-
-    /** The call whose result this view has. */
     private final Call call;
 
     ReadThrough(CacheComponents<K, V> components) {
@@ -117,14 +113,14 @@ public final class ReadThrough<K, V> {
                     + " use lookUp(key)");
         }
         Keyspace other = root.keyspace.forNamespace(namespace, namespacePolicy);
-        return other == root.keyspace && keyOrigin == null && call.equals(Call.UNKNOWN)
-                ? root
-                : new ReadThrough<>(root, other, keyOrigin, false, call);
+        boolean isSameAsRoot = other == root.keyspace && keyOrigin == null && call.equals(Call.UNKNOWN);
+        return isSameAsRoot ? root : new ReadThrough<>(root, other, keyOrigin, /* readsDefaultSchema= */ false, call);
     }
 
     /** As {@link #in(Namespace)}, for a namespace whose values have another format than the cache's {@link CacheSpec} says. */
     public ReadThrough<K, V> in(Namespace namespace, ValueCodec<V> codec) {
-        return new ReadThrough<>(root, in(namespace).keyspace.withCodec(codec), keyOrigin, false, call);
+        Keyspace other = in(namespace).keyspace.withCodec(codec);
+        return new ReadThrough<>(root, other, keyOrigin, /* readsDefaultSchema= */ false, call);
     }
 
     /**
@@ -152,7 +148,7 @@ public final class ReadThrough<K, V> {
      * the same names, and keeps its values only for the bound.
      */
     public ReadThrough<K, V> fromDefaultSchema() {
-        return new ReadThrough<>(root, keyspace, keyOrigin, true, call);
+        return new ReadThrough<>(root, keyspace, keyOrigin, /* readsDefaultSchema= */ true, call);
     }
 
     /**
@@ -176,6 +172,7 @@ public final class ReadThrough<K, V> {
         return planner == null ? Map.of() : planner.describe();
     }
 
+    /** The keyspace in which to read a key. In a followed cache, it has the tokens of the tables and rows on which the value depends. */
     private Keyspace keyspaceOf(K key) {
         Planner planner = components.planner();
         if (planner == null) {
@@ -335,7 +332,7 @@ public final class ReadThrough<K, V> {
             } catch (RuntimeException e) {
                 Invalidator invalidator = invalidator();
                 if (invalidator != null) {
-                    invalidator.revokeStaleReads();
+                    invalidator.revokeStaleReads(); // or stale-if-error could keep returning the old value
                 }
                 throw e;
             }

@@ -98,13 +98,7 @@ public final class ReadThroughMeters implements MeterBinder {
                 .ifPresent(first -> bindFollowing(registry, first.emptyings().keySet()));
     }
 
-    /**
-     * Binds the meters of a cache that is invalidated from the database's change log. A <em>follower</em> is a process that reads the log,
-     * and a <em>proof</em> is its confirmation that it has missed no change. Cached values expire when the last proof is older than the
-     * staleness <em>bound</em>.
-     *
-     * @param causes the possible reasons for clearing (emptying) the cache
-     */
+    /** Binds the meters of a followed cache. The causes are all reasons for which it may be cleared. */
     private void bindFollowing(MeterRegistry registry, Set<String> causes) {
         gauge("follow.proof.age.seconds", current -> current.proofAge().toMillis() / 1e3)
                 .register(registry);
@@ -134,7 +128,7 @@ public final class ReadThroughMeters implements MeterBinder {
     }
 
     private FunctionCounter.Builder<?> counter(String name, ToLongFunction<ReadThroughStats> value) {
-        // The registry holds its second argument weakly, so the function keeps it alive.
+        // The counter holds `stats` only weakly. The lambda refers to it too, which keeps it from being collected.
         return FunctionCounter.builder("lockstep.readthrough." + name, stats, any -> value.applyAsLong(stats.get()))
                 .description(HELP.get(name))
                 .tag("cache", cache);

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param keyspace builds the Redis keys of the default namespace
  * @param namespacePolicy for further key prefixes, such as those of tenants. Null if the cache has a loader, which allows none
  * @param followed null unless the cache follows the database's log
- * @param planner likewise
+ * @param planner predicts the tables and rows on which a value depends; null unless the cache is followed
  * @param near the in-process cache; null if there is none
  * @param invalidator invalidates keys before a commit; null if keys are deleted after the commit
  * @param hasPrimary whether the topology shows a reachable primary for a slot

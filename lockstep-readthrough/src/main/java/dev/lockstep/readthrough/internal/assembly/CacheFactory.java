@@ -63,12 +63,10 @@ public final class CacheFactory {
     private final ThreadPoolExecutor refreshExecutor = Refreshes.newExecutor();
     private final List<NearValues<?, ?>> nearCaches = new ArrayList<>();
     private final ChangeLogSettings changeLogSettings;
-    /** Runs the follower, which reads the database's change log and deletes the keys of changed rows. Null until a cache needs it. */
-    private @Nullable FollowerSupervisor followerSupervisor;
-    /** Null until a cache has stale-if-error. */
-    private @Nullable OutageDetector outageDetector;
 
-    /** Null until a cache verifies its loads. */
+    // The caches share these three. Each is null until a followed cache, or one with stale-if-error, needs it.
+    private @Nullable FollowerSupervisor followerSupervisor;
+    private @Nullable OutageDetector outageDetector;
     private @Nullable QueryCache queries;
 
     public CacheFactory(
@@ -110,28 +108,27 @@ public final class CacheFactory {
         RedisEntries entries = new RedisEntries(
                 description, view.within(RedisEntries.READ_TIMEOUT), /* ignoreReplicationId= */ !neverOlder);
         CacheConfig.FollowSpec followSpec = spec.followSpec();
-        // Values are valid only while a generation token exists in Redis. If the cache follows the change log, the
-        // token expires within the staleness bound, unless a follower extends it.
-        Keyspace keyspace = new Keyspace(
-                name,
-                namespace,
-                followSpec == null
-                        ? GenerationPolicy.LONG_LIVED
-                        : GenerationPolicy.forStalenessBound(followSpec.bound()));
-        FollowedCache followed =
-                followSpec == null || databaseGate == null ? null : follow(keyspace, spec, followSpec, databaseGate);
-        Planner planner = followed == null || databaseGate == null
-                ? null
-                : Planner.of(name, followed, spec, queriesOf(databaseGate), nanoClock);
+        // The generation token of a followed cache expires within the bound, unless a follower extends it.
+        GenerationPolicy generationPolicy = followSpec == null
+                ? GenerationPolicy.LONG_LIVED
+                : GenerationPolicy.forStalenessBound(followSpec.bound());
+        Keyspace keyspace = new Keyspace(name, namespace, generationPolicy);
+        FollowedCache followed = null;
+        Planner planner = null;
+        if (followSpec != null && databaseGate != null) { // a followed cache is always never-older
+            followed = follow(keyspace, spec, followSpec, databaseGate);
+            planner = Planner.of(name, followed, spec, queriesOf(databaseGate), nanoClock);
+        }
+
         ReplicaLoadHandler replicaPolicy = new ReplicaLoadHandler(name, spec, () -> clear(view, keyspace), nanoClock);
         Loader<K, V> effectiveLoader = loader == null ? failingLoader(name) : loader;
         LoadExecutor<K, V> loads =
                 new LoadExecutor<>(database, effectiveLoader, spec, connectionChecks, replicaPolicy, nanoClock);
-        // Learn early whether the DataSource leads to a primary. If it never does, the cache accepts values from
-        // replicas.
+        // Learn early whether the DataSource leads to a primary. If it never does, replicas' values are accepted.
         if (loader != null && replicaPolicy.autoDetectsReplicas()) {
             runInBackground(loads::probeDataSource);
         }
+
         Gate gate = selectGate(databaseGate, keyspace, entries);
         Warnings warnings = new Warnings();
         Refreshes<K, V> refreshes = new Refreshes<>(spec, gate, entries, loads, timeAndRandom, refreshExecutor);
@@ -157,6 +154,7 @@ public final class CacheFactory {
                         near.prefetch(hitKeyspace, key);
                     }
                 });
+
         Invalidator invalidator = null;
         if (writerTransactions != null) {
             RedisEntries writerEntries =
@@ -166,7 +164,7 @@ public final class CacheFactory {
         }
         return new CacheComponents<>(
                 keyspace,
-                loader == null ? GenerationPolicy.forExpiry(spec.expiryMillis()) : null,
+                /* namespacePolicy= */ loader == null ? GenerationPolicy.forExpiry(spec.expiryMillis()) : null,
                 followed,
                 planner,
                 reads,
@@ -180,6 +178,7 @@ public final class CacheFactory {
                 warnings);
     }
 
+    /** Registers a cache with the follower. H2 has no change log, so there the cache keeps its values only for the bound. */
     private FollowedCache follow(
             Keyspace keyspace, CacheConfig<?> spec, CacheConfig.FollowSpec followSpec, DatabaseGate gate)
             throws SQLException {
@@ -220,24 +219,23 @@ public final class CacheFactory {
             CacheConfig<V> spec, DatabaseGate gate, @Nullable FollowedCache followed, UnresponsiveShards shards)
             throws SQLException {
         gate.requireNotShutDown();
-        OutageDetector outages = outageDetector;
-        if (outages == null) {
-            Login fallback;
+        if (outageDetector == null) {
+            Login fallback; // for a pool that does not reveal its URL; the detector logs in to test for an outage
             try (Connection connection = database.getConnection()) {
                 fallback = Login.fromMetaData(connection, gate.dialect().isMysql());
             }
-            outages = new OutageDetector(
+            outageDetector = new OutageDetector(
                     gate.snapshots(), () -> Login.ofPool(database, fallback).reachesServer(), nanoClock);
-            outageDetector = outages;
         }
         StaleIfError policy = new StaleIfError(spec.staleIfErrorNanos());
+        // No follower extends a followed cache's tokens during an outage, so the keeper remembers the last live ones.
         TokenKeeper keeper =
                 followed == null ? null : getOrStartSupervisor(gate).newTokenKeeper(followed, policy);
         if (keeper != null) {
-            outages.whileOverdue(keeper::check);
+            outageDetector.whileOverdue(keeper::check);
         }
         return new StaleValues<>(
-                spec, policy, outages, keeper == null ? StaleValues.LiveTokens.NONE : keeper::seenAlive, shards);
+                spec, policy, outageDetector, keeper == null ? StaleValues.LiveTokens.NONE : keeper::seenAlive, shards);
     }
 
     private static <K, V> Loader<K, V> failingLoader(String name) {
@@ -270,7 +268,7 @@ public final class CacheFactory {
             throws SQLException {
         CacheConfig.NearSpec nearSpec = spec.near();
         if (databaseGate != null) {
-            // The lease is how long writers wait for near caches to drop a key. Round it up to whole milliseconds.
+            // Make writers wait for the lease, rounded up to whole milliseconds. Zero withdraws this process's lease.
             databaseGate.requestNearLease(
                     keyspace.leaseId(),
                     nearSpec == null
