@@ -16,8 +16,9 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnection.Pipel
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
 /**
- * The base class of a factory that replaces a {@link LettuceConnectionFactory}. It delegates getters and setters to the original. Settings
- * that Lockstep has connected with cannot change, since sessions and near caches are tied to those servers and that database.
+ * The base class of a factory that replaces a {@link LettuceConnectionFactory}. Getters delegate to the original, except for two that give
+ * the superclass another answer than the application. Setters throw if they would change a setting that Lockstep has connected with, since
+ * sessions and near caches are tied to those servers and that database.
  */
 @SuppressWarnings("deprecation") // applications still call them
 abstract class FactorySettings extends LettuceConnectionFactory {

@@ -131,7 +131,7 @@ public class LockstepConnectionFactory extends FactorySettings {
         return new ConnectionProvider(client, codec, reactive.blocking());
     }
 
-    /** As Spring's own, but without {@link #isClusterAware()}, which is too slow for each call. */
+    /** As Spring's own method, but without its call of {@link #isClusterAware()}, which here walks the stack and is too slow. */
     @Override
     public RedisConnection getConnection() {
         // Non-null only while this thread runs a custom cache writer against a stub, to see which keys it uses.

@@ -26,13 +26,10 @@ final class CacheExtender {
     /** What the caches of the manager's writer share, such as the connection factory and the outage tracker. */
     final LockstepCache.Context context;
 
-    /**
-     * Whether this is Spring Boot's manager. All its caches are extended, and a suffix such as {@code #30m} counts as part of a name. With
-     * other managers, name matching ignores such a suffix.
-     */
+    /** Whether this is Spring Boot's manager. Only there does a suffix such as {@code #30m} count as part of a cache's name. */
     final boolean isAutoConfigured;
 
-    /** Whether all caches of the application's own manager are extended, since users would otherwise miss their own writes. */
+    /** Whether the manager writes asynchronously and reads from replicas. Users would miss their own writes, so all caches are extended. */
     final boolean needsSynchronousWrites;
 
     /** Whether the manager overrides {@code getCache}, for example to append a tenant. */
@@ -53,6 +50,7 @@ final class CacheExtender {
                 != AbstractCacheManager.class;
     }
 
+    /** Whether all caches are extended, and not only those that a property names. */
     boolean coversAll() {
         return isAutoConfigured
                 || needsSynchronousWrites
@@ -70,7 +68,7 @@ final class CacheExtender {
         String databasePattern = matchOrWarn(CacheFeatures.DATABASE_PREFIX, features.databaseNames, name);
         String nearPattern = databasePattern == null
                 ? matchOrWarn(CacheFeatures.NEAR_PREFIX, features.nearNames, name)
-                : features.nearNames.match(name, !isAutoConfigured);
+                : features.nearNames.match(name, /* ignoreOptions= */ !isAutoConfigured);
         if (!covers(name) || cache instanceof LockstepCache || cache instanceof RedisCacheAdapter) {
             return cache;
         }
@@ -83,23 +81,24 @@ final class CacheExtender {
             String advice = needsSynchronousWrites
                     ? ". Since reads go to replicas, also configure the cache's RedisCacheWriter with immediateWrites()"
                     : "";
-            features.addLimitation(propertyOf(databasePattern, nearPattern), name, e.getMessage() + advice);
+            String property = databasePattern == null
+                    ? ordinaryProperty(nearPattern)
+                    : CacheNames.property(CacheFeatures.DATABASE_PREFIX, databasePattern);
+            features.addLimitation(property, name, e.getMessage() + advice);
             return cache;
         }
     }
 
-    private static String propertyOf(@Nullable String databasePattern, @Nullable String nearPattern) {
-        if (databasePattern != null) {
-            return CacheNames.property(CacheFeatures.DATABASE_PREFIX, databasePattern);
-        }
+    /** The property because of which an ordinary cache is extended. */
+    private static String ordinaryProperty(@Nullable String nearPattern) {
         return nearPattern == null
                 ? CacheFeatures.ALL_MANAGERS
                 : CacheNames.property(CacheFeatures.NEAR_PREFIX, nearPattern);
     }
 
-    /** Returns the pattern that covers a cache, or null. In that case, warns of any pattern that was probably meant to cover it. */
+    /** Returns the pattern that covers a cache. If none does, warns of any pattern that was probably meant to, and returns null. */
     private @Nullable String matchOrWarn(String group, CacheNames names, String name) {
-        String match = names.match(name, !isAutoConfigured);
+        String match = names.match(name, /* ignoreOptions= */ !isAutoConfigured);
         if (match == null) {
             for (String pattern : names.patterns()) {
                 String intended = intendedPattern(pattern, name);
@@ -153,7 +152,7 @@ final class CacheExtender {
     /** @param nearPattern the configured near-cache pattern; null for no near cache */
     private LockstepCache createOrdinaryCache(RedisCache cache, @Nullable String nearPattern) {
         LockstepCache.Context cacheContext = contextOf(cache);
-        String property = propertyOf(null, nearPattern);
+        String property = ordinaryProperty(nearPattern);
         NearValues nearCache = null;
         if (nearPattern != null && cache.getCacheConfiguration().isTimeToIdleEnabled()) {
             features.addLimitation(
@@ -189,9 +188,9 @@ final class CacheExtender {
         }
         if (nearPattern != null && !nearPattern.equals(features.nearNames.matchPattern(pattern, !isAutoConfigured))) {
             features.addLimitation(
-                    propertyOf(null, nearPattern),
+                    ordinaryProperty(nearPattern),
                     cache.getName(),
-                    "all caches matched by " + propertyOf(pattern, null)
+                    "all caches matched by " + CacheNames.property(CacheFeatures.DATABASE_PREFIX, pattern)
                             + " share one near cache, which cannot be configured per cache. Use the same name or"
                             + " pattern in both properties");
         }
@@ -200,20 +199,20 @@ final class CacheExtender {
 
     /** Records a limitation if a cache of this name could not be extended. */
     void checkExtensible(String name) {
-        extend(createUnregistered(name), false);
+        extend(createUnregistered(name), /* isTransactionAware= */ false);
     }
 
     CacheDefinition define(String name) {
-        return define(createUnregistered(name), null, false);
+        return define(createUnregistered(name), /* nearPattern= */ null, /* isTransactionAware= */ false);
     }
 
-    /** A cache as the manager would create it. */
+    /** A cache as the manager would create it: from its configuration for this name, or else as a cache that is missing at run time. */
     private RedisCache createUnregistered(String name) {
         try {
-            return accessor.configurations().containsKey(name)
-                            || !(accessor.missingCache(name) instanceof RedisCache missing)
-                    ? accessor.createCache(name)
-                    : missing;
+            boolean isConfigured = accessor.configurations().containsKey(name);
+            return !isConfigured && accessor.missingCache(name) instanceof RedisCache missing
+                    ? missing
+                    : accessor.createCache(name);
         } catch (RuntimeException e) { // an override may need a tenant
             return new RedisCache(name, accessor.writer(), accessor.defaults()) {};
         }
@@ -234,8 +233,8 @@ final class CacheExtender {
                                 .writer()
                         : cacheContext.writer(),
                 isCustom ? new WriterProbe(cacheContext.writer(), cacheContext.factory(), cache.getName()) : null,
-                () -> createOrdinaryCache(cache, nearPattern),
-                createOrdinaryCache(cache, null),
+                /* ordinaryCache= */ () -> createOrdinaryCache(cache, nearPattern),
+                /* evictor= */ createOrdinaryCache(cache, /* nearPattern= */ null),
                 managerName,
                 cacheContext.factory().lockstep(),
                 isTransactionAware,

@@ -41,10 +41,7 @@ final class CacheFeatures implements AutoCloseable {
 
     private record FactoryState(OutageTracker outages, SharedLoads loads) {}
 
-    /**
-     * Identifies a near cache. The caches of one manager that match a pattern such as {@code role:*} share it, so that per-tenant caches do
-     * not each allocate their own.
-     */
+    /** The caches of one manager that match a pattern such as {@code role:*} share a near cache, so that not each tenant gets its own. */
     private record NearKey(String manager, LockstepConnectionFactory factory, String pattern) {}
 
     final LockstepCacheProperties properties;
@@ -154,7 +151,7 @@ final class CacheFeatures implements AutoCloseable {
 
     /** Records that a cache does not get what a property asks for. Warns once for each property. */
     void addLimitation(String property, String cache, String reason) {
-        if (property.equals(ALL_MANAGERS)) { // a default, which the user need not know
+        if (property.equals(ALL_MANAGERS)) { // on by default, so the warning does not name a property
             if (unextendedByReason.putIfAbsent(reason, cache) == null) {
                 log.warn("The cache '{}' fails during a Redis outage, because {}", cache, reason);
             }

@@ -54,7 +54,6 @@ final class CacheManagerPostProcessor
     private static final String UNNAMED_MANAGER = "of the CachingConfigurer";
 
     private final ConfigurableListableBeanFactory beans;
-    /** The operations of the application's cache annotations, by cache name. */
     private final SingletonSupplier<Map<String, List<CacheOperation>>> operations;
 
     private final AtomicReference<@Nullable CacheFeatures> features = new AtomicReference<>();
@@ -92,8 +91,7 @@ final class CacheManagerPostProcessor
      */
     @Override
     public void postProcessBeanFactory(ConfigurableListableBeanFactory factory) {
-        // Register a separate object. Spring would count this one twice, and then warn that each bean missed a
-        // post-processor.
+        // A separate object, or Spring would count this one twice and warn that each bean missed a post-processor.
         factory.addBeanPostProcessor(new BeanPostProcessor() {
             @Override
             public Object postProcessBeforeInitialization(Object bean, String name) {
@@ -112,8 +110,9 @@ final class CacheManagerPostProcessor
                 && features().properties.caching().enabled()) {
             try {
                 CacheManagerAccessor accessor = new CacheManagerAccessor((RedisCacheManager) bean);
-                if (!WriterParts.isCustom(accessor.writer())) {
-                    CacheExtender extender = new CacheExtender(name, accessor, true, features());
+                if (!WriterParts.isCustom(accessor.writer())) { // else it is extended like the application's own
+                    CacheExtender extender =
+                            new CacheExtender(name, accessor, /* isAutoConfigured= */ true, features());
                     LockstepCaches replacement = new LockstepCaches(
                             extender, features().databaseNames, beans.getBeanProvider(NamedCaches.class));
                     extenders.put(replacement, extender);
@@ -123,7 +122,7 @@ final class CacheManagerPostProcessor
                 log.warn(
                         "{}. Until this is fixed, that manager's caches fail during a Redis outage, as they do"
                                 + " without Lockstep",
-                        addExtensionFailure(name, e));
+                        recordExtensionFailure(name, e));
                 return bean;
             }
         }
@@ -133,6 +132,7 @@ final class CacheManagerPostProcessor
         return bean;
     }
 
+    /** Extends in place the managers that a bean is or holds. The second and further ones are called {@code name[1]} and so on. */
     private void extendWithin(Object bean, String name) {
         if (!features().properties.caching().enabled()) {
             return;
@@ -148,7 +148,8 @@ final class CacheManagerPostProcessor
 
     private void extend(RedisCacheManager manager, String name) {
         try {
-            CacheExtender extender = new CacheExtender(name, new CacheManagerAccessor(manager), false, features());
+            CacheManagerAccessor accessor = new CacheManagerAccessor(manager);
+            CacheExtender extender = new CacheExtender(name, accessor, /* isAutoConfigured= */ false, features());
             // A scoped or prototype bean has many instances, of which only the last is kept here.
             extenders.values().removeIf(other -> !other.isAutoConfigured && other.managerName.equals(name));
             extenders.computeIfAbsent(manager, any -> {
@@ -157,7 +158,7 @@ final class CacheManagerPostProcessor
             });
         } catch (RuntimeException e) {
             unextendable.add(manager);
-            addExtensionFailure(name, e);
+            recordExtensionFailure(name, e);
         }
     }
 
@@ -185,7 +186,7 @@ final class CacheManagerPostProcessor
         return aspect == null ? null : aspect.getCacheResolver();
     }
 
-    private String addExtensionFailure(String manager, RuntimeException cause) {
+    private String recordExtensionFailure(String manager, RuntimeException cause) {
         return extensionFailures.computeIfAbsent(
                 manager,
                 any -> "Lockstep's cache features are disabled for the cache manager "
@@ -228,10 +229,10 @@ final class CacheManagerPostProcessor
     }
 
     /**
-     * The extenders of all managers: Spring Boot's first, then the default manager's, then by name, so that all processes agree. The first
-     * call creates lazy managers.
+     * The first call creates the lazy managers and extends them. The result has Spring Boot's manager first, then the default manager, then
+     * the others by name, so that all processes agree on the first, which supplies the default client.
      */
-    List<CacheExtender> extenders() {
+    List<CacheExtender> getOrCreateExtenders() {
         List<CacheExtender> all = sortedExtenders;
         if (all == null) {
             Map<String, CacheManager> declared = beans.getBeansOfType(CacheManager.class);
@@ -250,7 +251,7 @@ final class CacheManagerPostProcessor
         return all;
     }
 
-    /** Whether some manager's caches are extended without being named in a property. Does not create lazy managers. */
+    /** Whether some manager has all its caches extended, also those that no property names. Does not create lazy managers. */
     boolean extendsAllCachesOfAny() {
         return List.copyOf(extenders.values()).stream().anyMatch(CacheExtender::coversAll);
     }
@@ -265,7 +266,7 @@ final class CacheManagerPostProcessor
         if (!features().properties.caching().enabled()) {
             return "lockstep.caching.enabled is false";
         }
-        if (!extenders().isEmpty()) {
+        if (!getOrCreateExtenders().isEmpty()) {
             return null;
         }
         if (!extensionFailures.isEmpty()) {
@@ -291,15 +292,13 @@ final class CacheManagerPostProcessor
                         : ", not a RedisCacheManager. Remove the bean, and set spring.cache.type=redis");
     }
 
-    /**
-     * The extender of Spring Boot's manager; else that of a manager with a configuration for this cache; else that of the default manager.
-     */
+    /** The extender of Spring Boot's manager; else of a manager with a configuration for this cache; else of the default manager. */
     CacheExtender extenderOf(String cache) {
-        return extenders().stream()
+        return getOrCreateExtenders().stream()
                 .filter(extender -> extender.isAutoConfigured
                         || extender.accessor.configurations().containsKey(cache))
                 .findFirst()
-                .orElse(extenders().get(0));
+                .orElse(getOrCreateExtenders().get(0));
     }
 
     @Override
@@ -309,12 +308,12 @@ final class CacheManagerPostProcessor
 
     @Override
     public Lockstep defaultClient() {
-        return extenders().get(0).context.factory().lockstep();
+        return getOrCreateExtenders().get(0).context.factory().lockstep();
     }
 
     @Override
     public void setKeyCommandListener(KeyCommandListener listener) {
-        extenders().get(0).context.factory().client().setKeyCommandListener(listener);
+        getOrCreateExtenders().get(0).context.factory().client().setKeyCommandListener(listener);
     }
 
     @Override
@@ -327,7 +326,7 @@ final class CacheManagerPostProcessor
 
     @Override
     public boolean isAutoConfigured() {
-        return extenders().get(0).isAutoConfigured;
+        return getOrCreateExtenders().get(0).isAutoConfigured;
     }
 
     @Override

@@ -19,7 +19,10 @@ import org.springframework.cache.transaction.TransactionAwareCacheDecorator;
 import org.springframework.core.env.Environment;
 import org.springframework.data.redis.cache.RedisCache;
 
-/** Finds cache properties that have no effect. It resolves each cache that an annotation names, and checks that it was extended as configured. */
+/**
+ * Finds cache properties that have no effect. It gets each cache that an annotation names from its manager, which creates the cache, and
+ * checks that it was extended as configured. It also records and logs the limitations and caveats that it sees.
+ */
 record CacheVerifier(CacheManagerPostProcessor managers, Environment environment) {
 
     private record CacheReference(CacheManager manager, String name) {}
@@ -27,17 +30,18 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
     /** The reason for each property that has no effect. */
     Map<String, String> findIneffective() {
         Map<String, String> ineffective = new TreeMap<>();
-        check(CacheFeatures.DATABASE_PREFIX, managers.features().databaseNames, ineffective);
-        check(CacheFeatures.NEAR_PREFIX, managers.features().nearNames, ineffective);
+        checkPatterns(CacheFeatures.DATABASE_PREFIX, managers.features().databaseNames, ineffective);
+        checkPatterns(CacheFeatures.NEAR_PREFIX, managers.features().nearNames, ineffective);
         List<String> settings =
                 new ArrayList<>(List.of("on-failure", "timeout", "defer-evictions", "clear-whole-database"));
         if (managers.features().properties.caching().allManagers()) {
             settings.add("all-managers");
         }
+        // These have no effect if no manager was extended. Asking that creates lazy managers, so ask only if needed.
         for (String setting : settings) {
             String property = "lockstep.caching." + setting;
-            // Only for a property that is set, since this creates lazy managers.
-            String inactiveReason = isExplicit(property) ? managers.inactiveReason() : null;
+            boolean isSet = Binder.get(environment).bind(property, String.class).isBound();
+            String inactiveReason = isSet ? managers.inactiveReason() : null;
             if (inactiveReason != null) {
                 ineffective.put(property, inactiveReason);
             }
@@ -45,54 +49,48 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
         return ineffective;
     }
 
-    private boolean isExplicit(String property) {
-        return Binder.get(environment).bind(property, String.class).isBound();
-    }
-
     /** Checks each name or pattern under the property prefix {@code group}, and adds the failures to {@code ineffective}. */
-    private void check(String group, CacheNames names, Map<String, String> ineffective) {
+    private void checkPatterns(String group, CacheNames names, Map<String, String> ineffective) {
         boolean isDatabase = group.equals(CacheFeatures.DATABASE_PREFIX);
         for (String pattern : names.patterns()) {
             String property = CacheNames.property(group, pattern);
             String inactiveReason = managers.inactiveReason();
-            if (inactiveReason != null) {
-                ineffective.put(property, inactiveReason);
-                continue;
-            }
-            Set<CacheReference> references = referencesMatching(names, pattern);
-            // No annotation names this cache, so test it with a trial instance.
-            if (references.isEmpty()
-                    && isDatabase
-                    && !CacheNames.hasWildcard(pattern)
-                    && !managers.isAutoConfigured()) {
-                managers.extenderOf(pattern).checkExtensible(pattern);
-            }
-            // The property is ineffective if no reference was extended, or if one still gets a plain Redis cache,
-            // whose evictions would not reach the database cache.
-            boolean anyExtended = false;
-            boolean losesEvictions = false;
-            for (CacheReference reference : references) {
-                List<Cache> layers = layersOf(reference);
-                String reason = layers.isEmpty() ? null : whyNotExtended(reference, layers, isDatabase, names);
-                if (reason != null) {
-                    managers.features().addLimitation(property, reference.name(), reason);
-                    losesEvictions |= isDatabase && layers.stream().anyMatch(RedisCache.class::isInstance);
-                } else if (isDatabase) {
-                    checkLayers(property, reference.name(), layers);
-                }
-                anyExtended |= reason == null;
-            }
-            String limitation = managers.features().limitations().get(property);
-            if (limitation != null && (!anyExtended || losesEvictions)) {
-                ineffective.put(property, limitation);
+            String reason = inactiveReason != null ? inactiveReason : checkCaches(property, pattern, names, isDatabase);
+            if (reason != null) {
+                ineffective.put(property, reason);
             }
         }
     }
 
     /**
-     * The layers of the referenced cache: the cache that the manager returns, and the caches that it wraps. Empty if it cannot be resolved
-     * now.
+     * Checks the caches that one property configures. Returns why it has no effect, or null if it has. It counts as ineffective if none of
+     * its caches was extended, or if some annotation still gets a plain Redis cache, whose evictions would not reach the database cache.
      */
+    private @Nullable String checkCaches(String property, String pattern, CacheNames names, boolean isDatabase) {
+        Set<CacheReference> references = referencesMatching(names, pattern);
+        // No annotation names this cache, so extend a trial instance. That records a limitation if it fails.
+        if (references.isEmpty() && isDatabase && !CacheNames.hasWildcard(pattern) && !managers.isAutoConfigured()) {
+            managers.extenderOf(pattern).checkExtensible(pattern);
+        }
+        boolean anyExtended = false;
+        boolean losesEvictions = false;
+        for (CacheReference reference : references) {
+            List<Cache> layers = layersOf(reference);
+            String reason = layers.isEmpty() ? null : whyNotExtended(reference, layers, isDatabase, names);
+            if (reason != null) {
+                managers.features().addLimitation(property, reference.name(), reason);
+                losesEvictions |= isDatabase && layers.stream().anyMatch(RedisCache.class::isInstance);
+            } else if (isDatabase) {
+                warnOfWrappers(property, reference.name(), layers);
+            }
+            anyExtended |= reason == null;
+        }
+        return anyExtended && !losesEvictions
+                ? null
+                : managers.features().limitations().get(property);
+    }
+
+    /** The cache that the manager returns, and the caches that it wraps. Empty if the cache cannot be resolved now. */
     private static List<Cache> layersOf(CacheReference reference) {
         try {
             Cache cache = reference.manager().getCache(reference.name());
@@ -102,7 +100,7 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
         }
     }
 
-    private void checkLayers(String property, String name, List<Cache> layers) {
+    private void warnOfWrappers(String property, String name, List<Cache> layers) {
         CacheFeatures features = managers.features();
         for (Cache layer : layers) {
             if (layer instanceof TransactionAwareCacheDecorator) {
@@ -121,7 +119,7 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
     private Set<CacheReference> referencesMatching(CacheNames names, String pattern) {
         Set<CacheReference> references = new LinkedHashSet<>();
         managers.operations().forEach((name, operations) -> {
-            if (pattern.equals(names.match(name, !managers.isAutoConfigured()))) {
+            if (pattern.equals(names.match(name, /* ignoreOptions= */ !managers.isAutoConfigured()))) {
                 for (CacheOperation operation : operations) {
                     CacheManager manager = managers.managerOf(operation);
                     if (manager != null) {
@@ -142,7 +140,6 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
             return "the cache manager renames this cache to '" + redisLayer.getName()
                     + "'. In the property, use that name or a pattern that matches it";
         }
-
         if (layers.stream()
                 .anyMatch(layer -> managers.features().isDatabaseCache(layer)
                         || (!isDatabase

@@ -22,7 +22,6 @@ import org.springframework.data.redis.cache.RedisCache;
 final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
 
     private final CacheManagerAccessor accessor;
-
     private final CacheExtender extender;
     /** The caches that have already been through extension. */
     private final Map<String, Cache> resolved = new ConcurrentHashMap<>();
@@ -30,7 +29,7 @@ final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
     /** The names being resolved, to stop recursion when the manager's overrides look up caches. Guarded by this. */
     private final Set<String> resolving = new HashSet<>();
 
-    /** The cache created at this thread's last miss. It is created before the map is locked, since the manager's overrides may block. */
+    /** Hands a cache from prepare() to create(). The cache is built before the map is locked, since the manager's overrides may block. */
     @SuppressWarnings("ThreadLocalUsage") // one for each manager
     private final ThreadLocal<@Nullable PreparedCache> missing = new ThreadLocal<>();
 
@@ -55,8 +54,7 @@ final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
     public @Nullable Cache get(Object name) {
         Cache stored = super.get(name);
         if (stored == null && !Thread.holdsLock(this)) {
-            // After a miss, Spring locks this map and calls get() again. Create the cache now; that second call
-            // extends and returns it.
+            // After a miss, Spring locks this map and calls get() again. That call extends the prepared cache.
             prepare((String) name);
             return null;
         }
@@ -65,7 +63,7 @@ final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
 
     private void prepare(String name) {
         PreparedCache outer = missing.get();
-        // This is a nested lookup during the creation of another cache.
+        // A lookup from within the creation of another cache must not replace what that creation is preparing.
         if (outer != null && outer.cache() == null) {
             return;
         }
@@ -128,8 +126,8 @@ final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
     private Cache extendAndDecorate(Cache cache) {
         boolean isTransactionAware = accessor.manager().isTransactionAware();
         Cache extended = cache instanceof RedisCache redis ? extender.extend(redis, isTransactionAware) : cache;
-        // A RedisCacheAdapter wraps a database cache. It needs its evictions before the commit, so it must not be made
-        // transaction-aware.
+        // A database cache (the adapter) needs its evictions before the commit. So turn the manager's flag off while it
+        // decorates one, or the decorator would delay them.
         accessor.manager().setTransactionAware(isTransactionAware && !(extended instanceof RedisCacheAdapter));
         try {
             return extendTarget(accessor.decorate(extended)); // a decorator may have built another RedisCache
@@ -143,9 +141,9 @@ final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
         if (!(targetOf(cache) instanceof RedisCache target)) {
             return cache;
         }
-        boolean isDeferred = cache instanceof TransactionAwareCacheDecorator;
-        RedisCache extended = extender.extend(target, isDeferred);
-        return isDeferred && !(extended instanceof RedisCacheAdapter)
+        boolean isTransactionAware = cache instanceof TransactionAwareCacheDecorator;
+        RedisCache extended = extender.extend(target, isTransactionAware);
+        return isTransactionAware && !(extended instanceof RedisCacheAdapter)
                 ? new TransactionAwareCacheDecorator(extended)
                 : extended;
     }

@@ -74,12 +74,11 @@ final class LockstepCaches extends RedisCacheManager {
     @Override
     protected Cache decorateCache(Cache cache) {
         RedisCache extended = extender.extend((RedisCache) cache, isTransactionAware());
-        // A database cache (the adapter) must see evictions before the commit, so it gets no transaction-aware
-        // decorator.
+        // A database cache (the adapter) must see evictions before the commit, so it is not made transaction-aware.
         return extended instanceof RedisCacheAdapter ? extended : super.decorateCache(extended);
     }
 
-    /** The application may have configured how Spring Data resets caches. Spring 6 has no such method. */
+    /** First lets the replaced manager reset, since the application may have configured how it does. Only Spring 7 calls this method. */
     @Override
     public void resetCaches() {
         extender.accessor.manager().resetCaches();

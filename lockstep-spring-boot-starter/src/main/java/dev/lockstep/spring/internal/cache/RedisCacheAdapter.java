@@ -73,7 +73,7 @@ final class RedisCacheAdapter extends RedisCache {
 
     @Override
     public void clear(String keyPattern) {
-        target.clear();
+        target.clear(); // a database cache cannot select keys by a pattern
     }
 
     @Override

@@ -20,11 +20,17 @@ import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 
 /**
- * A put, eviction or clear that a cache runs on this thread. Its deletions, and its commands on the entry's key, use
- * {@link RepairPolicy#INVALIDATE}, since a failover that loses them would bring back an old value. Other commands keep the factory's
- * policy: a custom cache writer may also keep a counter or an index, which must not be deleted.
+ * Marks the commands that this thread sends through Spring Data as part of a cache's put, eviction or clear. If a failover lost such a
+ * write, an old value would come back. So the {@code route} methods send deletions, and commands on the entry's key, over an
+ * <em>invalidating</em> connection ({@link RepairPolicy#INVALIDATE}), which deletes the keys of lost writes. Other commands keep the
+ * factory's policy, since a custom cache writer may also keep a counter or an index, which must not be deleted. Commands on the lock of
+ * Spring's locking cache writer are watched, so that a failure does not leave the lock behind.
+ *
+ * @param entryKey the Redis key of the entry; null if it is not known
+ * @param filter null to delete all keys that the commands name
  */
-public final class CacheWrite {
+@SuppressWarnings("ArrayRecordComponent")
+public record CacheWrite(byte @Nullable [] entryKey, @Nullable DeletionFilter filter) {
 
     /** Decides which keys a blocking connection deletes. */
     public interface DeletionFilter {
@@ -35,15 +41,6 @@ public final class CacheWrite {
 
     private static final ScopedValue<CacheWrite> CURRENT = ScopedValue.newInstance();
 
-    private final byte @Nullable [] entryKey;
-    private final @Nullable DeletionFilter filter;
-
-    private CacheWrite(byte @Nullable [] entryKey, @Nullable DeletionFilter filter) {
-        this.entryKey = entryKey;
-        this.filter = filter;
-    }
-
-    /** @param entryKey the Redis key of the entry; null if it is not known */
     public static CacheWrite of(byte @Nullable [] entryKey) {
         return new CacheWrite(entryKey, null);
     }
@@ -60,7 +57,7 @@ public final class CacheWrite {
         ScopedValue.where(CURRENT, this).run(write);
     }
 
-    /** The shared commands for this thread's next blocking call. */
+    /** Routes the commands of this thread's next blocking call. Outside a cache write, it returns the ordinary commands. */
     @SuppressWarnings("unchecked")
     static RedisAsyncCommands<byte[], byte[]> route(
             RedisAsyncCommands<byte[], byte[]> ordinary, ViewConnections connections) {
@@ -73,7 +70,7 @@ public final class CacheWrite {
             if (lock != null) {
                 var reply = (RedisFuture<?>) InterfaceProxy.invokeOn(ordinary, method, arguments);
                 Objects.requireNonNull(reply)
-                        .whenComplete((result, failure) -> WriterLocks.onFailure(failure, method, lock, connections));
+                        .whenComplete((_, failure) -> WriterLocks.releaseIfStuck(failure, method, lock, connections));
                 return reply;
             }
             if (!write.invalidates(method, arguments)) {
@@ -93,11 +90,11 @@ public final class CacheWrite {
             return method.getName().equals("del") ? commands.del(keys) : commands.unlink(keys);
         }
         var none = new AsyncCommand<>(new Command<>(CommandType.DEL, new IntegerOutput<>(ByteArrayCodec.INSTANCE)));
-        none.complete(0L);
+        none.complete(0L); // the reply to a deletion of no keys, which Lettuce would refuse to send
         return none;
     }
 
-    /** The reactive connection for this thread. It belongs to the write even if other threads send its commands. */
+    /** The same for a reactive connection. The result stays tied to this thread's write, even if other threads send its commands. */
     @SuppressWarnings("unchecked")
     public static StatefulRedisConnection<ByteBuffer, ByteBuffer> route(
             StatefulRedisConnection<ByteBuffer, ByteBuffer> ordinary,
@@ -113,7 +110,7 @@ public final class CacheWrite {
             Object reply = InterfaceProxy.invokeOn(
                     ViewConnections.reactive(invalidates ? invalidating : ordinary), method, arguments);
             return lock != null && reply instanceof Mono<?> mono
-                    ? mono.doOnError(failure -> WriterLocks.onFailure(failure, method, lock, connections))
+                    ? mono.doOnError(failure -> WriterLocks.releaseIfStuck(failure, method, lock, connections))
                     : reply;
         });
         return InterfaceProxy.of(

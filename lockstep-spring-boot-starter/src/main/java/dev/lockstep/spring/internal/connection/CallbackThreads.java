@@ -39,7 +39,7 @@ public final class CallbackThreads {
             Stream.generate(CallbackThreads::newThread).limit(COUNT).toList();
     private final AtomicInteger turn = new AtomicInteger();
 
-    /** Counts as an event loop, since it serves many callers. Unlike Reactor's threads and like Lettuce's, it tolerates {@code block()}. */
+    /** Of Netty's thread class, so that Lockstep treats it as an event loop. Reactor's own threads would forbid {@code block()}. */
     private static final class CallbackThread extends FastThreadLocalThread {
         CallbackThread(Runnable task) {
             super(task, "lockstep-callback");
@@ -65,11 +65,11 @@ public final class CallbackThreads {
         if (reply instanceof Mono<T> mono) {
             return mono.publishOn(thread);
         }
-        // Flux.publishOn schedules its drain at the first request, from where it could overtake earlier replies.
+        // Not Flux.publishOn: its task is queued at the first request, and could then overtake earlier replies.
         return Flux.from(reply)
-                .hide() // a fused subscriber would poll the source
+                .hide() // or Reactor's operator fusion would bypass the subscriber below
                 .transform(Operators.<T, T>lift((source, actual) -> new SchedulingSubscriber<>(actual, thread)))
-                .onBackpressureBuffer(); // schedules a whole reply at once
+                .onBackpressureBuffer(); // requests everything, so that a whole reply is queued at once
     }
 
     /** Returns a view of the connection that delivers the messages of reactive subscriptions on a callback thread. */

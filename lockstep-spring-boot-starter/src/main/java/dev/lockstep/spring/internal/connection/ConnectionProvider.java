@@ -28,18 +28,18 @@ public record ConnectionProvider(
     @Override
     public <T extends StatefulConnection<?, ?>> CompletionStage<T> getConnectionAsync(Class<T> type) {
         if (!type.equals(StatefulRedisPubSubConnection.class)) {
-            return openOrWait(type);
+            return openNowOrLater(type);
         }
         if (FactoryClient.isEventLoop()) {
             // Connecting blocks, and may need this very thread.
             return CompletableFuture.completedFuture(type)
-                    .thenComposeAsync(this::openOrWait, Schedulers.boundedElastic()::schedule);
+                    .thenComposeAsync(this::openNowOrLater, Schedulers.boundedElastic()::schedule);
         }
-        // Unless Redis is down, subscribe before startup continues.
-        return client.primaryAwaiter().awaitUnlessDown() ? openOrWait(type) : openWhenAvailable(type);
+        // Wait here for a primary, so that the start continues with the subscription in place, unless Redis is down.
+        return client.primaryAwaiter().awaitUnlessDown() ? openNowOrLater(type) : openWhenAvailable(type);
     }
 
-    private <T extends StatefulConnection<?, ?>> CompletionStage<T> openOrWait(Class<T> type) {
+    private <T extends StatefulConnection<?, ?>> CompletionStage<T> openNowOrLater(Class<T> type) {
         try {
             return CompletableFuture.completedFuture(getConnection(type));
         } catch (NoPrimaryException notYetFound) {
@@ -50,7 +50,7 @@ public record ConnectionProvider(
     }
 
     private <T extends StatefulConnection<?, ?>> CompletionStage<T> openWhenAvailable(Class<T> type) {
-        return client.primaryAwaiter().whenAvailable().thenCompose(_ -> openOrWait(type));
+        return client.primaryAwaiter().whenAvailable().thenCompose(_ -> openNowOrLater(type));
     }
 
     private StatefulConnection<?, ?> open(Class<?> type) {
@@ -60,7 +60,8 @@ public record ConnectionProvider(
                         "Cannot open a Pub/Sub connection: no Redis primary has been discovered yet");
             }
             StatefulRedisPubSubConnection<?, ?> pubSub = client.lockstep().pubSub(codec);
-            return codec instanceof ByteArrayCodec ? pubSub : CallbackThreads.wrapPubSub(pubSub);
+            boolean isReactive = !(codec instanceof ByteArrayCodec);
+            return isReactive ? CallbackThreads.wrapPubSub(pubSub) : pubSub;
         }
         if (type.isAssignableFrom(StatefulRedisConnection.class)) {
             return blockingConnection;

@@ -22,17 +22,16 @@ import org.springframework.data.redis.RedisSystemException;
  * the first of these that applies:
  *
  * <ol>
- *   <li>the <em>exclusive</em> connection, which no other caller uses: during a transaction, for good after
- *       SELECT, and for a pinned pipeline ({@link PipelineState});
+ *   <li>the <em>exclusive</em> connection, which no other caller uses: during a transaction, for good after SELECT, and for a pipeline that
+ *       is {@linkplain PipelineState#PINNED pinned} to it;
  *   <li>the pipeline's connection, while a pipeline is open;
  *   <li>the blocking connection, for commands such as BLPOP;
  *   <li>the connection that all callers share.
  * </ol>
  *
  * <p>The last three survive the loss of a socket, since the client reconnects beneath them. A lost exclusive connection stays lost. A
- * transaction keeps it, so that its remaining commands fail instead of running without their WATCH or MULTI, and the next transaction opens
- * a new one. After SELECT it is never replaced, since the new one would use another database. A pinned pipeline returns to its own
- * connection.
+ * transaction keeps it, so that its remaining commands fail instead of running without their WATCH or MULTI. The next transaction opens a
+ * new one, except after SELECT, since a new one would use another database. A pinned pipeline returns to the pipeline's connection.
  *
  * <p>One application thread uses a selector at a time, and may block in it. Another thread may only close it, after
  * {@link #awaitTransactions}.
@@ -45,8 +44,8 @@ public final class ConnectionSelector {
     private static final Set<String> COMMAND_METHODS = Set.of("async", "sync");
 
     /**
-     * Where a pipeline's calls outside transactions go. Two connections keep no common order, so a transaction first waits for such calls,
-     * and such a call for earlier transactions.
+     * Keeps a pipeline in order if it mixes transactions, on the exclusive connection, with plain calls, on the pipeline's connection. The
+     * two connections have no common order, so each switch from one to the other first waits for the calls in flight.
      *
      * <pre>
      * NONE       the pipeline is opened                  -&gt; IDLE
@@ -56,14 +55,14 @@ public final class ConnectionSelector {
      * any        the pipeline is closed                  -&gt; NONE
      * </pre>
      *
-     * Once the native API is exposed, calls may be in flight at any time, so IDLE counts as IN_FLIGHT.
+     * The native API is <em>exposed</em> once the application holds Lettuce's commands. Such calls are unseen, so IDLE counts as IN_FLIGHT.
      */
     enum PipelineState {
         NONE,
         IDLE,
         /** Calls may be in flight on the pipeline's connection. */
         IN_FLIGHT,
-        /** The pipeline alternates between transactions and other calls. Each switch costs a round trip, so all use the exclusive one. */
+        /** Transactions and plain calls alternate. To save the round trip of each switch, both use the exclusive connection. */
         PINNED;
 
         boolean mayHaveCallsInFlight(boolean nativeApiExposed) {
@@ -71,7 +70,7 @@ public final class ConnectionSelector {
         }
 
         /**
-         * @param hasKey whether the wait was for one key's primary, which in a cluster leaves out the other shards
+         * @param hasKey whether the wait was for one key's primary, so that in a cluster calls to other shards may still be in flight
          * @param hadTransaction whether the pipeline still holds the exclusive connection of an earlier transaction
          */
         static PipelineState afterAwaitingCalls(
@@ -152,10 +151,7 @@ public final class ConnectionSelector {
         }
     }
 
-    /**
-     * Waits for the pipeline's remaining transactions. Spring Data stops waiting at the first failure, and closing the connection would
-     * abort them.
-     */
+    /** Waits for the remaining transactions. Spring Data stops waiting at the first failure, and closing the connection aborts them. */
     void onPipelineFailed() {
         if (!needsExclusive()) {
             awaitTransactions();
@@ -172,15 +168,11 @@ public final class ConnectionSelector {
 
     /** All later calls use the exclusive connection, until this selector is closed. */
     void select(int database) {
-        acquireExclusive(null).sync().select(database);
+        acquireExclusive(/* key= */ null).sync().select(database);
         databaseSelected = true;
     }
 
-    /**
-     * Switches to the exclusive connection.
-     *
-     * @param key one of the transaction's keys, which selects the shard; null if none is known yet
-     */
+    /** Switches to the exclusive connection. The key is one of the transaction's, and selects the shard; null if none is known yet. */
     void beginTransaction(byte @Nullable [] key) {
         acquireExclusive(key);
         inTransaction = true;
@@ -190,8 +182,9 @@ public final class ConnectionSelector {
         if (!needsExclusive()) {
             if (pipelineConnection != null && pipeline.mayHaveCallsInFlight(nativeApiExposed)) {
                 awaitEarlierCalls(pipelineConnection, key);
+                boolean hadTransaction = lease != null;
                 pipeline = PipelineState.afterAwaitingCalls(
-                        isCluster.getAsBoolean(), key != null, lease != null, nativeApiExposed);
+                        isCluster.getAsBoolean(), /* hasKey= */ key != null, hadTransaction, nativeApiExposed);
             }
             if (lease != null && !lease.isOpen()) {
                 releaseExclusive();
@@ -205,10 +198,7 @@ public final class ConnectionSelector {
         return held.exclusive();
     }
 
-    /**
-     * Waits until the key's slot is available. This sends an ordinary call, so the wait counts against
-     * {@code lockstep.max-waiting-threads}.
-     */
+    /** Waits until the key's slot is available, by an ordinary call, which counts against {@code lockstep.max-waiting-threads}. */
     void awaitSlot(byte @Nullable [] key) {
         awaitEarlierCalls(connections.shared(ByteArrayCodec.INSTANCE), key);
     }
@@ -239,13 +229,13 @@ public final class ConnectionSelector {
             releaseExclusive();
         } else {
             transactionsInFlight = true;
-            if (nativeApiExposed) {
-                beforeNonExclusiveCall();
+            if (nativeApiExposed) { // the next call may bypass this class, so switch now
+                switchToPlainCalls();
             }
         }
     }
 
-    private void beforeNonExclusiveCall() {
+    private void switchToPlainCalls() {
         if (pipeline != PipelineState.NONE) {
             pipeline = PipelineState.IN_FLIGHT;
         }
@@ -312,7 +302,7 @@ public final class ConnectionSelector {
         if (held != null && usesExclusive(inTransaction, pipeline, databaseSelected, held.isOpen())) {
             target = held.exclusive();
         } else if (COMMAND_METHODS.contains(method.getName())) {
-            beforeNonExclusiveCall();
+            switchToPlainCalls();
         }
         return switch (method.getName()) {
             case "async" -> target != null ? target.async() : withRetries(nonExclusiveCommands(mayBlock), mayBlock);
@@ -358,6 +348,7 @@ public final class ConnectionSelector {
         return mayBlock || pipelineConnection != null ? commands : CacheWrite.route(commands, connections);
     }
 
+    /** Repeats commands that are refused with NOREPLICAS. That blocks until each reply, so it applies only to plain synchronous calls. */
     private Object withRetries(RedisAsyncCommands<byte[], byte[]> commands, boolean mayBlock) {
         if (noReplicasWait.isZero() || mayBlock || pipeline != PipelineState.NONE || nativeApiExposed) {
             return commands;

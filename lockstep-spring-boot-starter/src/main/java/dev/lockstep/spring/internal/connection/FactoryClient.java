@@ -120,13 +120,13 @@ public final class FactoryClient implements AutoCloseable {
         return undetermined || lockstep.isCluster();
     }
 
-    /** Spring's timeout, for which zero means no limit. */
+    /** The command timeout of Spring's factory. Zero means no limit there, and becomes ten years here. */
     public static Duration commandTimeout(LettuceConnectionFactory original) {
         Duration timeout = original.getClientConfiguration().getCommandTimeout();
         return timeout.isPositive() && timeout.compareTo(NO_TIMEOUT) < 0 ? timeout : NO_TIMEOUT;
     }
 
-    /** The timeout of calls before it is raised for a failover. */
+    /** The timeout that the user has configured. The client's actual one may be longer, so that calls outlast a failover. */
     public Duration configuredTimeout() {
         return deployment.isTimeoutSet() ? deployment.timeout() : commandTimeout(original);
     }
@@ -147,7 +147,6 @@ public final class FactoryClient implements AutoCloseable {
                 replicasAllowed ? views.forSession(session) : views.onPrimary(session), this::hasReplicas);
     }
 
-    /** The listener observes the key commands of blocking connections. */
     public void setKeyCommandListener(KeyCommandListener listener) {
         keyCommandListener = listener;
     }
@@ -157,7 +156,7 @@ public final class FactoryClient implements AutoCloseable {
         return keyCommandListener;
     }
 
-    /** As with Lettuce, connecting does not use up the timeout of the first call, which may be short. */
+    /** Waits before a call, so that connecting does not use up its timeout. Event loops and callers with their own timeout do not wait. */
     public void awaitInitialConnection() {
         if (TimeoutOverride.current() == null && !isEventLoop()) {
             initialConnection.await();
@@ -212,7 +211,7 @@ public final class FactoryClient implements AutoCloseable {
         backgroundWork.accumulateAndGet(work, CompletableFuture::allOf);
     }
 
-    /** Waits for at most the timeout of a call. */
+    /** Waits at a shutdown for the work of {@link #delayStopUntil}, for at most the timeout of a call. */
     public void awaitBackgroundWork() {
         CompletableFuture.allOf(backgroundWork.getAndSet(CompletableFuture.completedFuture(null)))
                 .orTimeout(Math.min(deployment.timeout().toNanos(), MAX_STOP_WAIT.toNanos()), TimeUnit.NANOSECONDS)

@@ -13,12 +13,11 @@ import org.slf4j.LoggerFactory;
 import org.springframework.data.redis.connection.RedisServerCommands;
 
 /**
- * Keeps {@code notify-keyspace-events} set across failovers. Spring Session and Redis repositories set it when the
- * application starts. Thread-safe.
+ * Keeps {@code notify-keyspace-events} set across failovers. Spring Session and Redis repositories set it when the application starts.
+ * Servers do not replicate their settings, so a new primary needs it again, or sessions would end unnoticed. This class only adds flags
+ * there, since other clients may need more. Thread-safe.
  */
 public final class KeyEventSetting implements LockstepListener {
-    /* Servers do not replicate their settings, so a new primary needs this one again, or sessions would end unnoticed after a
-     * failover. This class only adds flags there, since other clients may need more. */
 
     private static final Logger log = LoggerFactory.getLogger(KeyEventSetting.class);
 
@@ -27,7 +26,7 @@ public final class KeyEventSetting implements LockstepListener {
     private volatile @Nullable Lockstep lockstep;
     private volatile String requestedFlags = "";
 
-    /** Sets the client whose servers get the setting. */
+    /** Not a constructor parameter, since this listener is needed to build the client. */
     public void setClient(Lockstep client) {
         lockstep = client;
     }
@@ -51,7 +50,7 @@ public final class KeyEventSetting implements LockstepListener {
                 primaryAwaiter.whenAvailable().thenRun(this::applyFlags);
                 return null;
             }
-        } else if (!primaryAvailable) {
+        } else if (!primaryAvailable) { // getConfig: answer with the flags that will be set
             Properties pendingConfig = new Properties();
             pendingConfig.setProperty(CONFIG_NAME, requestedFlags);
             return pendingConfig;

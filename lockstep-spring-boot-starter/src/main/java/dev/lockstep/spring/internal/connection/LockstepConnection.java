@@ -36,7 +36,7 @@ import org.springframework.data.redis.connection.lettuce.LettuceSentinelConnecti
  */
 public final class LockstepConnection extends LettuceConnection {
 
-    /** Spring Data would apply one timeout to all commands. The client ends each call itself, and says whether it ran. */
+    /** Disables Spring Data's own timeout. The client times each call out itself, and then says whether the command ran. */
     private static final long NO_TIMEOUT_MILLIS = TimeUnit.DAYS.toMillis(36_500);
 
     private static final long WATCH_RETRY_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
@@ -106,9 +106,7 @@ public final class LockstepConnection extends LettuceConnection {
         }
     }
 
-    /**
-     * Retries the first WATCH of a transaction until its shard is available. That is safe, since there is no transaction state to lose yet.
-     */
+    /** Retries the first WATCH of a transaction until its shard is available. That is safe, since the transaction has no state yet. */
     @Override
     public void watch(byte[]... keys) {
         boolean isFirstWatch = !selector.isInTransaction() && !isPipelined();
@@ -148,7 +146,7 @@ public final class LockstepConnection extends LettuceConnection {
 
     @Override
     public void multi() {
-        beginTransaction(null);
+        beginTransaction(/* key= */ null);
         try {
             super.multi();
         } catch (RuntimeException e) {
@@ -167,10 +165,7 @@ public final class LockstepConnection extends LettuceConnection {
         }
     }
 
-    /**
-     * Acquires the exclusive connection. Call it before the superclass marks the transaction as open, since a failure would leave that mark
-     * set.
-     */
+    /** Acquires the exclusive connection. Call it before the superclass marks the transaction as open, or a failure leaves the mark set. */
     private void beginTransaction(byte @Nullable [] key) {
         try {
             selector.beginTransaction(key);
@@ -280,8 +275,7 @@ public final class LockstepConnection extends LettuceConnection {
 
     @Override
     public RedisStreamCommands streamCommands() {
-        // Blocking reads return no entries instead of failing during a failover, since an error would stop a stream
-        // listener permanently.
+        // During a failover, blocking reads return no entries, since an error would stop a stream listener for good.
         return BlockingStreamReads.wrap(super.streamCommands());
     }
 

@@ -31,7 +31,7 @@ public final class PrimaryAwaiter implements AutoCloseable {
     private static final long RETRY_DELAY_MILLIS = 100;
 
     private final Lockstep lockstep;
-
+    /** Not done while a background thread polls for a primary, that is, while Redis is known to be down. */
     private volatile CompletableFuture<Void> available = CompletableFuture.completedFuture(null);
 
     private volatile boolean closed;
@@ -45,7 +45,7 @@ public final class PrimaryAwaiter implements AutoCloseable {
         return tryUnlessDown(() -> true);
     }
 
-    /** Tries the work while a primary answers, until it succeeds. False if Redis is down, and at once if it is known to be. */
+    /** Runs the work each time that a primary answers, until it returns true. Returns false if Redis is down, at once if that is known. */
     boolean tryUnlessDown(BooleanSupplier work) {
         if (!available.isDone() && lockstep.problem() != null) {
             return false;
@@ -68,7 +68,7 @@ public final class PrimaryAwaiter implements AutoCloseable {
         log.warn(
                 "Redis is down. The application keeps running and will subscribe once Redis is available. Cause: {}",
                 cause);
-        whenAvailable();
+        whenAvailable(); // starts the polling, so that further callers do not wait again
         return false;
     }
 

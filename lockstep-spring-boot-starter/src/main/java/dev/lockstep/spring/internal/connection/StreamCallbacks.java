@@ -13,8 +13,11 @@ import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
 
 /**
- * Delivers the entries of a stream and the replies to their acknowledgements on one thread, each reply in one piece. Spring's
- * {@code StreamReceiver} reorders entries if a subscriber requests more in the middle of a reply, which an acknowledgement usually causes.
+ * Delivers the entries of a stream and the replies to their acknowledgements on one thread, each reply in one piece. Otherwise an
+ * acknowledgement makes the subscriber request more in the middle of a reply, and Spring's {@code StreamReceiver} then reorders entries.
+ *
+ * <p>There is one exception, since a subscriber may block that thread until a later reply arrives. So a <em>watchdog</em> observes each
+ * delivery that is queued behind a running one, and moves it to another thread if the running one blocks.
  */
 public final class StreamCallbacks {
 
@@ -47,7 +50,7 @@ public final class StreamCallbacks {
 
         private final Scheduler thread;
         private final Scheduler watchdog;
-        private volatile @Nullable Thread busy;
+        private volatile @Nullable Thread deliveringThread;
 
         Lane(Scheduler thread, Scheduler watchdog) {
             this.watchdog = watchdog;
@@ -58,23 +61,23 @@ public final class StreamCallbacks {
             AtomicBoolean taken = new AtomicBoolean();
             thread.schedule(() -> {
                 if (taken.compareAndSet(false, true)) {
-                    busy = Thread.currentThread();
+                    deliveringThread = Thread.currentThread();
                     try {
                         delivery.run();
                     } finally {
-                        busy = null;
+                        deliveringThread = null;
                     }
                 }
             });
-            if (busy != null && !taken.get()) {
+            if (deliveringThread != null && !taken.get()) {
                 watchdog.schedule(() -> divertIfBlocked(delivery, taken));
             }
         }
 
-        /** A subscriber may block until this very reply arrives, so it then goes to another thread. */
+        /** Polls until the lane's thread takes the delivery, or blocks. Whoever sets {@code taken} runs the delivery. */
         private void divertIfBlocked(Runnable delivery, AtomicBoolean taken) {
             while (!taken.get()) {
-                Thread current = busy;
+                Thread current = deliveringThread;
                 if (current != null
                         && current.getState() != Thread.State.RUNNABLE
                         && taken.compareAndSet(false, true)) {

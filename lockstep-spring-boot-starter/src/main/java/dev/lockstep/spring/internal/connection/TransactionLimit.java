@@ -21,10 +21,7 @@ public final class TransactionLimit {
 
     private final AtomicLong releases = new AtomicLong();
 
-    /**
-     * The value of {@link #releases} when a wait last timed out without any release; -1 if none has. Callers do not wait again until the
-     * next release.
-     */
+    /** The value of {@link #releases} when a wait last saw no release at all; else -1. Callers then skip waiting until a release occurs. */
     private volatile long releasesAtStall = -1;
 
     /** @param maxActive not positive for no limit */

@@ -12,7 +12,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** Lazily creates the Lettuce connections that Spring Data needs for one {@link View}. */
+/** Lazily creates the Lettuce connections that Spring Data needs for one {@link View}. They are handles: the client owns the sockets. */
 public final class ViewConnections {
 
     private final View<String, String> view;
@@ -46,8 +46,8 @@ public final class ViewConnections {
     }
 
     /**
-     * The same connections, for writes whose keys are deleted if a failover loses them. Without replicas nothing confirms a write, so even
-     * a clean restart would delete all these keys.
+     * The same connections, for writes whose keys are deleted if a failover loses them. Returns this object if there are no replicas: no
+     * write is ever confirmed then, so even a clean restart of Redis would count all writes as lost, and delete their keys.
      */
     public ViewConnections invalidating() {
         if (!hasReplicas.getAsBoolean()) {
@@ -61,7 +61,7 @@ public final class ViewConnections {
         return existing;
     }
 
-    /** The connection that all callers share. The application may have closed the last one through getNativeConnection(). */
+    /** The connection that all callers share. It is replaced if the application has closed it through getNativeConnection(). */
     @SuppressWarnings("unchecked")
     public <K, V> StatefulRedisConnection<K, V> shared(RedisCodec<K, V> codec) {
         var connection = (StatefulRedisConnection<K, V>) sharedByCodec.get(codec);
@@ -84,11 +84,7 @@ public final class ViewConnections {
         return connection;
     }
 
-    /**
-     * For a transaction.
-     *
-     * @param key one of its keys; null if none is known yet
-     */
+    /** A connection for a transaction. The key is one of the transaction's, and selects the shard; null if none is known yet. */
     Exclusive<byte[], byte[]> openExclusive(byte @Nullable [] key) {
         if (key != null) {
             return view.bytes().exclusive(key);

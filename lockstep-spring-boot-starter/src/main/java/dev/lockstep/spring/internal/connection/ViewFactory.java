@@ -10,17 +10,15 @@ import dev.lockstep.spring.LockstepProperties.Reads;
 import io.lettuce.core.ReadFrom;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Creates Lockstep views (client handles with a read routing and write policy) from the {@code lockstep.*} properties.
  *
- * @param reads which servers answer reads
- * @param replicaPreference configures which replicas the client prefers
+ * @param reads which servers answer reads, unless {@code lockstep.staleness} is set
  */
-public record ViewFactory(LockstepProperties properties, Reads reads, Consumer<Lockstep.Builder> replicaPreference) {
+public record ViewFactory(LockstepProperties properties, Reads reads) {
 
     private static final Logger log = LoggerFactory.getLogger(ViewFactory.class);
 
@@ -34,37 +32,27 @@ public record ViewFactory(LockstepProperties properties, Reads reads, Consumer<L
      * @param readFrom the application's Lettuce setting; reads stay at least as fresh as with Lettuce
      */
     public static ViewFactory of(LockstepProperties properties, Optional<ReadFrom> readFrom) {
-        String preferReplicas = properties.preferReplicas();
-        Reads reads = properties.view();
+        Reads explicit = properties.view();
         boolean propagated = properties.session().propagation() != Propagation.NONE;
-        if (properties.staleness() != null
-                && (reads == Reads.PRIMARY || reads == Reads.PRIMARY_PREFERRED || propagated)) {
+        boolean hasStaleness = properties.staleness() != null;
+        if (hasStaleness && (explicit == Reads.PRIMARY || explicit == Reads.PRIMARY_PREFERRED || propagated)) {
+            String view = explicit == Reads.PRIMARY ? "lockstep.view=primary" : "lockstep.view=primary-preferred";
             throw new IllegalArgumentException("lockstep.staleness conflicts with "
-                    + (propagated
-                            ? "lockstep.session.propagation"
-                            : reads == Reads.PRIMARY ? "lockstep.view=primary" : "lockstep.view=primary-preferred")
-                    + ". Remove one of the two properties");
+                    + (propagated ? "lockstep.session.propagation" : view) + ". Remove one of the two properties");
         }
-        if (reads == null) {
-            reads = propagated
-                    ? Reads.SESSION
-                    : readFrom.map(ViewFactory::fromReadFrom).orElse(Reads.PRIMARY);
+        if (explicit != null) {
+            return new ViewFactory(properties, explicit);
         }
-        if (reads == Reads.PRIMARY
-                && properties.staleness() == null
-                && properties.view() == null
-                && readFrom.equals(Optional.of(ReadFrom.UPSTREAM_PREFERRED))) {
+        if (propagated) {
+            return new ViewFactory(properties, Reads.SESSION);
+        }
+        if (!hasStaleness && readFrom.equals(Optional.of(ReadFrom.UPSTREAM_PREFERRED))) {
             log.warn("Lockstep treats read-from=upstream-preferred as primary-only, so reads block during a failover."
                     + " Set lockstep.view=primary-preferred to fall back to a replica, or lockstep.view=primary to"
                     + " silence this warning");
         }
-        return new ViewFactory(properties, reads, builder -> {
-            if (preferReplicas != null && !preferReplicas.isBlank()) {
-                builder.preferReplicas(preferReplicas);
-            } else {
-                readFrom.ifPresent(builder::preferReplicas);
-            }
-        });
+        return new ViewFactory(
+                properties, readFrom.map(ViewFactory::fromReadFrom).orElse(Reads.PRIMARY));
     }
 
     boolean readFromReplicas() {
@@ -78,9 +66,7 @@ public record ViewFactory(LockstepProperties properties, Reads reads, Consumer<L
         return FROM_REPLICAS.contains(readFrom) ? Reads.REPLICA : Reads.SESSION;
     }
 
-    /**
-     * The view for calls outside an HTTP request. A session view reads from any server that has everything its session has written or read.
-     */
+    /** The view for calls outside an HTTP request, which all share the client's own session. */
     public View<String, String> shared(Lockstep lockstep) {
         return applyProperties(
                 switch (reads) {
@@ -92,8 +78,8 @@ public record ViewFactory(LockstepProperties properties, Reads reads, Consumer<L
     }
 
     /**
-     * For the calls of one HTTP request. Never waits for a replica, since the request's session token may demand an offset that does not
-     * exist.
+     * The view for the calls of one HTTP request. It treats REPLICA like SESSION, which asks the primary instead of waiting for a replica,
+     * since the request's session token may demand an offset that does not exist.
      */
     View<String, String> forSession(Session session) {
         return applyProperties(

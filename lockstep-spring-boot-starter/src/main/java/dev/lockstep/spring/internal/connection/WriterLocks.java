@@ -51,7 +51,8 @@ final class WriterLocks {
         return method.getName().equals("del");
     }
 
-    static void onFailure(@Nullable Throwable failure, Method method, byte[] lock, ViewConnections connections) {
+    /** Deletes the lock if it may still be set: after a command whose outcome is unknown, or a release that was never sent. */
+    static void releaseIfStuck(@Nullable Throwable failure, Method method, byte[] lock, ViewConnections connections) {
         if (failure != null
                 && (Causes.find(failure, OutcomeUnknownException.class) != null
                         || (isRelease(method) && Causes.find(failure, NotSentException.class) != null))) {

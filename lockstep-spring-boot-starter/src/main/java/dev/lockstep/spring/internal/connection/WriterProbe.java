@@ -11,8 +11,9 @@ import org.springframework.data.redis.connection.RedisConnection;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 
 /**
- * Runs the {@code get} of an application's own cache writer against a stub connection. Such a writer may add a tenant to keys, or decode
- * values, and a cache that answers without it has to know that.
+ * Finds out what an application's own cache writer does in a {@code get}, without contacting Redis. Such a writer may add a tenant to keys,
+ * or decode values, and a cache that answers without it has to know that. While a probe runs the writer, the connection factory hands out a
+ * stub, which records the key of a GET, gives a prepared reply, and aborts the probe at other commands.
  */
 public record WriterProbe(RedisCacheWriter writer, RedisConnectionFactory factory, String cacheName) {
 
@@ -26,7 +27,7 @@ public record WriterProbe(RedisCacheWriter writer, RedisConnectionFactory factor
             return null;
         }
         Stub stub = ACTIVE_STUB.get();
-        if (stub.factory != requester) {
+        if (stub.factory != requester) { // the writer also uses other servers, which a probe must not reach
             throw new Abort();
         }
         return stub.proxyAs(RedisConnection.class);
@@ -34,7 +35,7 @@ public record WriterProbe(RedisCacheWriter writer, RedisConnectionFactory factor
 
     /** The Redis key that the writer would GET for the calling thread; null if it reads in another way. */
     public byte @Nullable [] redisKey(byte[] key) {
-        Stub stub = new Stub(factory, null);
+        Stub stub = new Stub(factory, /* reply= */ null);
         get(key, stub);
         return stub.key;
     }

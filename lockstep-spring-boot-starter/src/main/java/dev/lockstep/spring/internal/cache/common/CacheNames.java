@@ -21,18 +21,17 @@ public final class CacheNames {
     /** A leading {@code *:} or trailing {@code :*} in a pattern, which a matching name may omit. */
     private static final Pattern OPTIONAL_SEGMENT = Pattern.compile("^\\*:+|:+\\*$");
 
-    /** The most specific first. */
+    /** The most specific first: exact names, and then patterns from the longest to the shortest. */
     private final List<String> patternsAndExclusions;
 
     private final List<String> patterns;
-
     private final Set<String> exclusions;
 
     public CacheNames(Collection<String> patterns) {
         this(patterns, Set.of());
     }
 
-    /** @param exclusions take the caches that they match out of less specific patterns */
+    /** @param exclusions patterns that switch a feature off: a cache whose most specific match is an exclusion has no match */
     public CacheNames(Collection<String> patterns, Set<String> exclusions) {
         this.exclusions = exclusions;
         patternsAndExclusions = Stream.concat(patterns.stream(), exclusions.stream())
@@ -82,9 +81,8 @@ public final class CacheNames {
     }
 
     /**
-     * Like {@link #match}, but for a pattern configured under another prefix; for example, finds the near-cache setting for
-     * {@code lockstep.cache.[role:*]}. If nothing covers the pattern's text, tries its literal part, so that a setting for {@code role}
-     * applies too.
+     * Like {@link #match}, but the argument is itself a pattern. For example, this finds the near-cache setting for the database caches
+     * {@code role:*}. If nothing covers that text, it tries the {@link #stem}, so that a setting for {@code role} applies too.
      */
     public @Nullable String matchPattern(String pattern, boolean ignoreOptions) {
         String match = match(pattern, ignoreOptions);

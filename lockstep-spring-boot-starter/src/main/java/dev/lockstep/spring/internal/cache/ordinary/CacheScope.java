@@ -27,10 +27,7 @@ public record CacheScope(LockstepCache cache, String pattern, boolean isClearabl
         return pattern.substring(0, Math.max(0, pattern.indexOf('*')));
     }
 
-    /**
-     * Whether the prefix itself has a wildcard, as when the caller clears with the tenant {@code *}. Returns false if the cache's name has
-     * a star inside a segment, such as {@code a*b}, since that star is literal.
-     */
+    /** Whether the prefix has a wildcard, as in a clear for the tenant {@code *}. A star within a cache name ({@code a*b}) is literal. */
     boolean hasWildcardPrefix() {
         return PinnedKeyCache.hasWildcardPrefix(pattern)
                 && Stream.of(cache.getName().split(":", -1)).noneMatch(word -> word.length() > 1 && word.contains("*"));

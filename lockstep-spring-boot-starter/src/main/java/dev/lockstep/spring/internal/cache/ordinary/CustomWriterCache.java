@@ -18,21 +18,20 @@ import org.springframework.util.function.SingletonSupplier;
 /**
  * A {@link LockstepCache} for an application's custom RedisCacheWriter, which performs all writes and decodes all values.
  *
- * <p>Near cache entries and outages are tracked by Redis key. A {@link WriterProbe} finds the key that the writer uses, by running it
- * against a stub connection. The superclass serves a call if the writer leaves the key alone. Other calls go to Spring's original cache,
- * and survive an outage if their key is known.
+ * <p>The near cache and the outage tracker go by Redis keys, but such a writer may change a key, for example to add a tenant. So each call
+ * first asks a {@link WriterProbe} which key the writer would use. If the key is unchanged, the call is <em>tracked</em>: the superclass
+ * serves it. Any other call goes to Spring's original cache. It has no near cache, and survives an outage only if its key is known.
  */
 public final class CustomWriterCache extends LockstepCache {
 
     private final RedisCache original;
     private final WriterProbe probe;
     private final OutageTracker outages;
-
     private final EntryWrites writes;
     /** Warns that the configured features do not apply to this cache. */
     private final Runnable warnUntracked;
 
-    /** Whether the writer needs the server for a hit, for example to extend the expiry. */
+    /** Set once the writer was seen to send more than a GET for a hit, for example to extend the expiry. No call is tracked after that. */
     private volatile boolean needsServer;
 
     public CustomWriterCache(RedisCache original, Context context, @Nullable NearValues near, Runnable warnUntracked) {
@@ -51,7 +50,9 @@ public final class CustomWriterCache extends LockstepCache {
      * @param isTracked whether the superclass serves the call, instead of the original cache
      */
     @SuppressWarnings("ArrayRecordComponent")
-    private record Route(byte @Nullable [] storedKey, boolean isTracked) {}
+    private record Route(byte @Nullable [] storedKey, boolean isTracked) {
+        static final Route UNKNOWN_KEYS = new Route(null, false);
+    }
 
     private Route routeOf(Object key) {
         byte[] redisKey = redisKeyOf(key);
@@ -65,14 +66,14 @@ public final class CustomWriterCache extends LockstepCache {
 
     /** Some writers treat an asterisk in a key as a wildcard, and so evict unknown keys. */
     private Route evictionRouteOf(Object key) {
-        return convertKey(key).contains("*") ? new Route(null, false) : routeOf(key);
+        return convertKey(key).contains("*") ? Route.UNKNOWN_KEYS : routeOf(key);
     }
 
     @Override
     @Nullable
     Object decode(byte[] redisKey, byte[] stored) {
         byte[] decoded = probe.decode(redisKey, stored);
-        if (decoded == null) {
+        if (decoded == null) { // the writer has sent a further command
             needsServer = true;
             return null;
         }
@@ -85,11 +86,11 @@ public final class CustomWriterCache extends LockstepCache {
         return true;
     }
 
-    /** The writer does not report whether the key existed. */
+    /** A blocking deletion goes through the writer, which does not report whether the key existed. */
     @Override
-    CacheCommand<Boolean> removal(byte[] redisKey, boolean blocking) {
+    CacheCommand<Boolean> deleteCommand(byte[] redisKey, boolean blocking) {
         if (!blocking) {
-            return super.removal(redisKey, false);
+            return super.deleteCommand(redisKey, /* blocking= */ false);
         }
         return writes.eviction(redisKey, CacheCommand.blocking(() -> {
             new PinnedKeyCache(this, redisKey).evictPinnedKey();
@@ -151,7 +152,7 @@ public final class CustomWriterCache extends LockstepCache {
             if (value == null || !OutageTracker.isOutage(e)) {
                 throw e;
             }
-            evict(key); // in place of the put
+            evict(key); // the load has succeeded, but an outage has failed the put
             return (T) value.get();
         }
     }
@@ -168,33 +169,36 @@ public final class CustomWriterCache extends LockstepCache {
         if (route.storedKey != null && outages.tryBypassRead(route.storedKey)) {
             return loader.get();
         }
-        // Spring's cache looks up, loads and stores in one call, of which only the lookup may time out.
+        // Spring's cache looks up, loads and stores in one call, of which only the lookup may time out. This future
+        // settles who runs the loader: true if Spring's cache misses first, false if the lookup is given up first.
         CompletableFuture<Boolean> writerLoads = new CompletableFuture<>();
-        Supplier<CompletableFuture<T>> load = SingletonSupplier.of(loader)::obtain;
+        Supplier<CompletableFuture<T>> loadOnce = SingletonSupplier.of(loader)::obtain;
         CompletableFuture<T> result = original.retrieve(
                 key,
                 () -> writerLoads.complete(true)
-                        ? load.get()
+                        ? loadOnce.get()
                         : CompletableFuture.failedFuture(new CancellationException()));
         CacheScope scope = untrackedScope();
-        CacheCommand<Object> lookup =
+        CacheCommand<Object> missOrHit =
                 CacheCommand.async(() -> writerLoads.applyToEither(result.thenApply(value -> true), done -> done));
-        return read(route, lookup).thenCompose(answer -> {
-            if (answer == null && writerLoads.complete(false)) {
-                return CompletableFuture.completedFuture(load)
+        return read(route, missOrHit).thenCompose(answer -> {
+            if (answer == null && writerLoads.complete(false)) { // Redis is unreachable, so load without the writer
+                return CompletableFuture.completedFuture(loadOnce)
                         .thenComposeAsync(Supplier::get, CacheCommand.BLOCKING_THREADS);
             }
+            // If an outage fails the put after the load, return the loaded value and evict the key instead.
             return result.exceptionallyCompose(failure -> writerLoads.isDone() && OutageTracker.isOutage(failure)
-                    ? load.get().thenCompose(value -> delete(route, scope).thenApply(existed -> value))
+                    ? loadOnce.get().thenCompose(value -> delete(route, scope).thenApply(existed -> value))
                     : CompletableFuture.failedFuture(failure));
         });
     }
 
     /** Evicts without the writer, which may need the caller's thread. */
     private CompletableFuture<?> delete(Route route, CacheScope scope) {
-        return route.storedKey == null
+        byte[] key = route.storedKey;
+        return key == null
                 ? CompletableFuture.completedFuture(false)
-                : outages.write(Operation.UPDATE, scope, route.storedKey, writes.deletion(route.storedKey, false));
+                : outages.write(Operation.UPDATE, scope, key, writes.deletion(key, /* blocking= */ false));
     }
 
     @Override
@@ -247,13 +251,13 @@ public final class CustomWriterCache extends LockstepCache {
         return false;
     }
 
-    /** Cannot be deferred, since the writer may need the caller's thread. */
+    /** Fails during an outage. It cannot be deferred, since the writer may need the caller's thread, for example for its tenant. */
     private void clearOriginal(Runnable clear) {
         requirePrefix(redisKeyOf("*"));
-        change(new Route(null, false), writes.eviction(null, CacheCommand.running(clear)));
+        change(Route.UNKNOWN_KEYS, writes.eviction(/* key= */ null, CacheCommand.running(clear)));
     }
 
-    /** A change of the original cache may affect unknown keys, so it drops all near-cache entries under this thread's key prefix. */
+    /** Runs an untracked write. It may affect unknown keys, so this also drops all near-cache entries under this thread's key prefix. */
     private <T> @Nullable T change(Route route, CacheCommand<T> command) {
         CacheScope scope = untrackedScope();
         T result = CacheCommand.resultOf(

@@ -14,22 +14,22 @@ import org.springframework.data.redis.connection.RedisConnection;
 import reactor.core.publisher.Mono;
 
 /**
- * Creates the commands that change cache entries, so that no old value stays. If a failover loses one, the client deletes its key. If the
- * connection breaks before the reply, an eviction follows. A put is not repeated, since another client may have evicted its value by then.
+ * Wraps the commands that change cache entries, so that a fault of Redis leaves no old value behind. If a failover loses a command that was
+ * acknowledged, the client deletes its key ({@link CacheWrite}). If the connection breaks before the reply, the key is evicted.
  *
  * <p>A {@code key} is the entry's key in Redis; null if only the cache writer knows it.
  */
 public record EntryWrites(LockstepConnectionFactory factory) {
 
-    /** @param eviction made by this class */
+    /** An unanswered put is followed by the eviction. It is not repeated, since another client may have evicted its value by then. */
     CacheCommand<Void> put(byte @Nullable [] key, CacheCommand<Void> put, CacheCommand<?> eviction) {
         return ifUnanswered(
-                repaired(key, put), timeout -> eviction.send(timeout).thenApply(existed -> null));
+                deletingIfLost(key, put), timeout -> eviction.send(timeout).thenApply(existed -> null));
     }
 
-    /** A repetition may miscount the deleted entries, which a cache can accept. */
+    /** An unanswered eviction is repeated once. That may miscount the deleted entries, which a cache can accept. */
     <T> CacheCommand<T> eviction(byte @Nullable [] key, CacheCommand<T> eviction) {
-        CacheCommand<T> once = repaired(key, eviction);
+        CacheCommand<T> once = deletingIfLost(key, eviction);
         return ifUnanswered(once, once);
     }
 
@@ -56,17 +56,18 @@ public record EntryWrites(LockstepConnectionFactory factory) {
                 .toFuture();
     }
 
-    private static <T> CacheCommand<T> repaired(byte @Nullable [] key, CacheCommand<T> command) {
+    private static <T> CacheCommand<T> deletingIfLost(byte @Nullable [] key, CacheCommand<T> command) {
         return timeout -> CacheWrite.of(key).call(() -> command.send(timeout));
     }
 
-    /** Sends nothing more after a timeout, since the caller has waited long enough. */
+    /** Sends {@code next} if the outcome of {@code first} is unknown, except after a timeout: then the caller has waited long enough. */
     private <T> CacheCommand<T> ifUnanswered(CacheCommand<T> first, CacheCommand<T> next) {
         return timeout -> {
             long startNanos = System.nanoTime();
             return first.send(timeout).exceptionallyCompose(failure -> {
                 Duration limit = timeout == null ? factory.lockstep().primary().timeout() : timeout;
-                boolean timedOut = System.nanoTime() - startNanos > limit.toNanos() / 10 * 9; // timers are coarse
+                // Timers are coarse, so a failure after nine tenths of the limit counts as a timeout.
+                boolean timedOut = System.nanoTime() - startNanos > limit.toNanos() / 10 * 9;
                 return timedOut || Causes.find(failure, OutcomeUnknownException.class) == null
                         ? CompletableFuture.failedFuture(failure)
                         : next.send(timeout);

@@ -13,9 +13,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /**
- * The keys that this process has put since it requested a clear in the background, and that the clear therefore spares. A put is registered
- * before it is sent, and a deletion is sent under the same lock. So either the deletion spares the key, or it reaches Redis first.
- * Thread-safe.
+ * The keys that this process has put since it requested a background clear. Their values are newer than the request, so the clear spares
+ * them. A put is registered here before it is sent, and the clear sends each deletion under this object's lock. So a deletion either spares
+ * the key, or reaches Redis before the put. Thread-safe.
  */
 public final class LaterPuts implements CacheWrite.DeletionFilter {
 
@@ -25,7 +25,7 @@ public final class LaterPuts implements CacheWrite.DeletionFilter {
     /** Each future tells whether its put has replaced the entry. */
     private final Map<ByteBuffer, CompletableFuture<Boolean>> byKey = new HashMap<>();
 
-    /** The puts that were in flight when their keys were spared. Waiting for them then would deadlock a locking cache writer. */
+    /** The puts in flight when their keys were spared. They are awaited only after the clear, which blocks a locking cache writer. */
     private final Set<CompletableFuture<Boolean>> unconfirmed = Collections.newSetFromMap(new IdentityHashMap<>());
 
     synchronized void add(byte[] key, CompletableFuture<Boolean> isStored) {
@@ -40,17 +40,17 @@ public final class LaterPuts implements CacheWrite.DeletionFilter {
         return isStored != null && isStored.getNow(false);
     }
 
-    /** For another request of the clear, which covers the puts so far. */
+    /** Forgets all puts, because the clear was requested again and must now delete their values too. */
     synchronized void reset() {
         byKey.clear();
     }
 
     @Override
     public synchronized <T> T delete(byte[][] keys, Function<byte[][], T> send) {
-        return send.apply(Arrays.stream(keys).filter(key -> !spare(key)).toArray(byte[][]::new));
+        return send.apply(Arrays.stream(keys).filter(key -> !trySpare(key)).toArray(byte[][]::new));
     }
 
-    private boolean spare(byte[] key) {
+    private boolean trySpare(byte[] key) {
         CompletableFuture<Boolean> isStored = byKey.get(ByteBuffer.wrap(key));
         if (isStored != null && !isStored.isDone()) {
             unconfirmed.add(isStored);

@@ -23,7 +23,8 @@ import org.jspecify.annotations.Nullable;
  * A best-effort distributed lock that lets one process load a missing cache key. The lock, or <em>claim</em>, is a second Redis key,
  * {@code KEY~load}, set with NX.
  *
- * <p>The holder renews it while it loads, for up to a minute. If it dies, the claim expires and another process loads.
+ * <p>The holder renews the claim while it loads, for up to a minute. If the holder dies, the claim expires and another process loads. The
+ * other processes poll until the value appears, they get the claim, or waiting has become pointless ({@code keepsWaitingFor}).
  */
 public final class LoadClaims {
     /* Renewal and release use GET followed by PEXPIRE or DEL, and a young claim is released by DEL alone. That is not atomic, but a lost
@@ -36,7 +37,7 @@ public final class LoadClaims {
 
     private static final byte[] HOLDER_PREFIX_BYTES = HOLDER_PREFIX.getBytes(StandardCharsets.US_ASCII);
 
-    /** The process, a counter and the {@link CallPath}. */
+    /** The value of a claim: the prefix, then {@code PROCESS_UUID/COUNTER/CALL_PATH}. The group is the holder's {@link CallPath#id}. */
     private static final Pattern HOLDER_ID = Pattern.compile(HOLDER_PREFIX + "[0-9a-f-]{36}/\\d+/(-?\\d+)");
 
     private static final long CLAIM_TTL_MILLIS = 3000;
@@ -63,7 +64,7 @@ public final class LoadClaims {
         this.nanoClock = nanoClock;
     }
 
-    /** The outcome of a claim: the value that another process has loaded meanwhile, or the right to load it. */
+    /** One caller's attempt to claim a key. It is settled when the caller may load, with or without the lock, or the value appears. */
     final class Claim {
 
         private final byte[] key;
@@ -90,27 +91,24 @@ public final class LoadClaims {
                     .getBytes(StandardCharsets.UTF_8);
         }
 
-        /** Null if the value is to be loaded. */
+        /** The value that another process has stored meanwhile; null if the caller has to load. */
         byte @Nullable [] existingValue() {
             return existingValue;
         }
 
-        /**
-         * Tries to take the lock, and retries with backoff until it succeeds or the value appears. If Redis fails, the caller loads without
-         * the lock.
-         */
+        /** Tries to take the lock. Each success is followed by a GET, since the previous holder may just have stored the value. */
         private void attempt(long backoffMillis) {
             long startNanos = nanoClock.getAsLong();
             CompletionStage<String> claimed =
                     redis.set(claimKey, holderId, SetArgs.Builder.nx().px(CLAIM_TTL_MILLIS));
             // The GET must run after the SET, or it could miss the previous holder's value. A single server keeps that
             // order, so the first attempt pipelines both.
-            CompletionStage<byte[]> pipelined =
-                    backoffMillis == INITIAL_BACKOFF_MILLIS && isSingleServer() ? redis.get(key) : null;
+            boolean isFirstAttempt = backoffMillis == INITIAL_BACKOFF_MILLIS;
+            CompletionStage<byte[]> pipelined = isFirstAttempt && isSingleServer() ? redis.get(key) : null;
             claimed.whenComplete((setReply, failure) -> {
                 if (failure != null) {
-                    settled.complete(this);
-                } else if (setReply != null) {
+                    settled.complete(this); // the caller loads without the lock
+                } else if (setReply != null) { // the lock is taken
                     claimedAtNanos = startNanos;
                     renewLater(MAX_RENEWALS);
                     completeIfPresent(pipelined == null ? redis.get(key) : pipelined, () -> settled.complete(this));
@@ -120,14 +118,14 @@ public final class LoadClaims {
             });
         }
 
-        /** After a longer wait, it checks who holds the lock. */
+        /** Tries again with a doubled backoff. Once that has reached its maximum, each try first checks who holds the lock. */
         private void retry(long lastBackoffMillis) {
             if (lastBackoffMillis < MAX_BACKOFF_MILLIS) {
                 attempt(Math.min(MAX_BACKOFF_MILLIS, lastBackoffMillis * 2));
                 return;
             }
             redis.get(claimKey).whenComplete((holder, failure) -> {
-                if (holder == null || shouldWaitFor(holder)) {
+                if (holder == null || keepsWaitingFor(holder)) {
                     attempt(MAX_BACKOFF_MILLIS);
                 } else {
                     settled.complete(this);
@@ -136,10 +134,11 @@ public final class LoadClaims {
         }
 
         /**
-         * False for a second holder, so that failing loads do not run one by one. Also false if the lock's key is another cache entry,
-         * which could stay for any time. A holder of another call path may be waiting for this caller, who therefore waits only briefly.
+         * Remembers the first holder seen, and waits only for that one, so that failing loads do not run one by one. Does not wait if the
+         * lock's key holds a cache entry, which could stay for any time. Waits only briefly for a holder on another call path, which may
+         * itself be waiting for this caller.
          */
-        private boolean shouldWaitFor(byte[] holder) {
+        private boolean keepsWaitingFor(byte[] holder) {
             if (awaitedHolder == null) {
                 awaitedHolder = holder;
             }
@@ -221,7 +220,7 @@ public final class LoadClaims {
         return stored.length > length && Arrays.equals(stored, 0, length, HOLDER_PREFIX_BYTES, 0, length);
     }
 
-    /** Whether commands on different keys run in order. An endpoint that lacks some of Lockstep's guarantees may be a proxy over shards. */
+    /** Whether commands on different keys run in order. An endpoint with unkept promises may be a proxy over several shards. */
     private boolean isSingleServer() {
         Topology topology = lockstep.topology();
         boolean isTopologyKnown = topology.version() != 0;

@@ -32,11 +32,11 @@ import org.springframework.data.redis.cache.RedisCacheWriter;
 
 /**
  * A {@code RedisCache} that tolerates Redis outages, and stores the same bytes as Spring's. A read tries this JVM's unacknowledged
- * asynchronous writes ({@code pendingChanges}), then the in-process <em>near</em> cache, then Redis. While a shard is unreachable,
- * {@code outages} turns reads into misses, and marks written keys <em>dirty</em>, to delete them when the shard is back.
+ * asynchronous writes ({@code pendingChanges}), then the near cache, then Redis. Calls to Redis go through {@code outages}, which turns
+ * reads into misses and defers writes while a shard is unreachable.
  *
- * <p>A <em>fill</em> stores a loaded value; a put that follows a recent miss is assumed to be a fill. With {@code sync = true}, one caller
- * gets the ticket to load for all. A local write of the key <em>supersedes</em> that load, whose value must then not stay in Redis.
+ * <p>With {@code sync = true}, Spring passes a loader. One caller then gets the <em>ticket</em> to load for all. A write of the key in this
+ * JVM <em>supersedes</em> that load, whose value must then not stay in Redis.
  *
  * <p>Prefix and key conversion may depend on the calling thread, so each call computes its Redis key before it defers any work.
  */
@@ -84,11 +84,11 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
     /** The entries under the calling thread's prefix. */
     public CacheScope scope() {
         String pattern = createCacheKey("*");
-        return new CacheScope(
-                this, CacheScope.textOf(serializeCacheKey(pattern)), ownsDatabase || !pattern.equals("*"));
+        boolean isClearable = ownsDatabase || !pattern.equals("*");
+        return new CacheScope(this, CacheScope.textOf(serializeCacheKey(pattern)), isClearable);
     }
 
-    /** Treats a load claim as a miss. */
+    /** Treats a load claim as a miss: the key {@code KEY~load} may be both the claim of KEY and an entry. */
     @Override
     protected @Nullable Object deserializeCacheValue(byte[] value) {
         return LoadClaims.isClaim(value) ? null : super.deserializeCacheValue(value);
@@ -104,7 +104,7 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
                 session -> CacheCommand.blocking(() -> readFromRedis(key, redisKey, session))));
     }
 
-    /** @param toResult turns a value from this JVM into what {@code fromRedis} would return */
+    /** Serves all reads; null is a miss. {@code toResult} turns a value from this JVM into what {@code fromRedis} would return. */
     private <T> CompletableFuture<@Nullable T> find(
             byte[] redisKey,
             Supplier<CacheScope> scope,
@@ -125,7 +125,7 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
         }
         return result.thenApply(found -> {
             if (found == null) {
-                recentMisses.add(redisKey);
+                recentMisses.add(redisKey); // so that put() can recognize the fill
                 outages.onMiss(scope, redisKey);
             }
             return found;
@@ -232,11 +232,11 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
             T value = ticket.runLoader(() -> ValueLoaders.call(key, loader));
             byte[] bytes = encode(value);
             Duration ttl = Expiries.ofSynchronizedLoad(this, key, value);
-            CacheCommand.resultOf(fill(ticket, scope, redisKey, bytes, ttl, true));
+            CacheCommand.resultOf(fill(ticket, scope, redisKey, bytes, ttl, /* blocking= */ true));
             loaded = bytes;
             return value;
         } finally {
-            ticket.complete(loaded);
+            ticket.complete(loaded); // hands the value to the waiting callers; after a failure, they load themselves
         }
     }
 
@@ -247,12 +247,14 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
         if (context.loads().isLoadingOnCurrentThread(redisKey)) {
             return loader.get();
         }
-        CompletableFuture<@Nullable Void> cancelled = new CompletableFuture<>();
         CompletableFuture<ValueWrapper> lookup = retrieve(key);
+        // A near hit returns here, which saves it the cost of capturing the stack in a CallPath.
         if (lookup.isDone() && !lookup.isCompletedExceptionally() && lookup.join() != null) {
-            return CompletableFuture.completedFuture((T) lookup.join().get()); // spares a near hit the call path
+            return CompletableFuture.completedFuture((T) lookup.join().get());
         }
         CallPath path = new CallPath();
+        // A caller that cancels after a timeout may retry, and must then not wait for its own first load.
+        CompletableFuture<@Nullable Void> cancelled = new CompletableFuture<>();
         CompletableFuture<T> result = lookup.thenCompose(cached -> cached != null
                 ? CompletableFuture.completedFuture((T) cached.get())
                 : acquireTicket(key, redisKey, path)
@@ -262,7 +264,6 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
                                     return load(key, redisKey, ticket, loader);
                                 },
                                 CacheCommand.BLOCKING_THREADS));
-        // A caller that times out may retry, and must then not wait for its own load.
         result.whenComplete((value, failure) -> {
             if (result.isCancelled()) {
                 cancelled.complete(null);
@@ -290,12 +291,13 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
                         return CompletableFuture.completedFuture(value);
                     }
                     Duration ttl = Expiries.of(this, key, preProcessCacheValue(value));
-                    return fill(ticket, scope(), redisKey, bytes, ttl, false).thenApply(done -> {
+                    CompletableFuture<?> stored = fill(ticket, scope(), redisKey, bytes, ttl, /* blocking= */ false);
+                    return stored.thenApply(done -> {
                         ticket.complete(bytes);
                         return value;
                     });
                 })
-                .whenComplete((value, failure) -> ticket.complete(null)); // no effect if already completed
+                .whenComplete((value, failure) -> ticket.complete(null)); // frees the waiters if no value was shared
     }
 
     /** Stores the value of a synchronized load, unless this JVM changes the key meanwhile. */
@@ -306,13 +308,14 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
             byte[] bytes,
             Duration ttl,
             boolean blocking) {
-        recentMisses.consume(redisKey, false);
+        recentMisses.consume(redisKey, /* keep= */ false);
         Operation operation = blocking ? Operation.FILL : Operation.UPDATE;
+        // The ticket is checked again after the put, which may have overwritten a change made in between.
         CompletableFuture<?> stored = ticket.isSuperseded() || outages.trySkipFill(scope, redisKey, bytes, mayBlock())
                 ? DONE
-                : outages.write(operation, scope, redisKey, storage(redisKey, bytes, ttl, blocking))
+                : outages.write(operation, scope, redisKey, putCommand(redisKey, bytes, ttl, blocking))
                         .thenCompose(done -> ticket.isSuperseded()
-                                ? outages.write(operation, scope, redisKey, removal(redisKey, blocking))
+                                ? outages.write(operation, scope, redisKey, deleteCommand(redisKey, blocking))
                                 : CompletableFuture.completedFuture(null));
         return stored.thenRun(() -> evictNear(redisKey)); // the near cache may have kept the miss
     }
@@ -325,8 +328,8 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
     }
 
     private CompletableFuture<SharedLoads.LoadTicket> acquire(byte[] redisKey, CallPath path) {
-        return context.loads()
-                .acquire(redisKey, path.id(), stored -> !LoadClaims.isClaim(stored), outages.isUnavailable(redisKey));
+        boolean localOnly = outages.isUnavailable(redisKey);
+        return context.loads().acquire(redisKey, path.id(), stored -> !LoadClaims.isClaim(stored), localOnly);
     }
 
     private boolean stillMapsTo(Object key, byte[] redisKey) {
@@ -356,18 +359,18 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
         byte[] redisKey = redisKeyOf(key);
         byte[] bytes = encode(value);
         supersede(redisKey);
-        boolean followsMiss = recentMisses.consume(redisKey, outages.isUnavailable(redisKey));
+        boolean followsMiss = recentMisses.consume(redisKey, /* keep= */ outages.isUnavailable(redisKey));
         CacheScope scope = scope();
         boolean blocking = mayBlock();
         if (followsMiss && outages.trySkipFill(scope, redisKey, bytes, blocking)) {
             evictNear(redisKey);
             return;
         }
-        // The miss may have come from a replica while the primary is down.
+        // A replica may have answered the miss while the primary is down. As a fill, the put then waits only briefly.
         boolean isFill = followsMiss && blocking && context.factory().readsFromReplicas();
-        CacheCommand<Void> storage = storage(redisKey, bytes, Expiries.of(this, key, value), blocking);
+        CacheCommand<Void> put = putCommand(redisKey, bytes, Expiries.of(this, key, value), blocking);
         Operation operation = isFill ? Operation.FILL : Operation.UPDATE;
-        finish(redisKey, bytes, blocking, outages.write(operation, scope, redisKey, bytes, storage));
+        awaitOrRemember(redisKey, bytes, blocking, outages.write(operation, scope, redisKey, bytes, put));
     }
 
     private void supersede(byte[] redisKey) {
@@ -376,11 +379,11 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
     }
 
     /**
-     * Makes this JVM's reads see a write, even if it is still in flight.
+     * Makes this JVM's next read see a write: awaits a blocking write, and remembers an asynchronous one until Redis acknowledges it.
      *
      * @param bytes null for an eviction
      */
-    private <T> void finish(
+    private <T> void awaitOrRemember(
             byte[] redisKey, byte @Nullable [] bytes, boolean blocking, CompletableFuture<@Nullable T> write) {
         if (blocking) {
             CacheCommand.resultOf(write);
@@ -391,16 +394,16 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
         evictNear(redisKey);
     }
 
-    private CacheCommand<Void> storage(byte[] redisKey, byte[] bytes, Duration ttl, boolean blocking) {
+    private CacheCommand<Void> putCommand(byte[] redisKey, byte[] bytes, Duration ttl, boolean blocking) {
         CacheCommand<Void> command = blocking
                 ? CacheCommand.running(() -> getCacheWriter().put(getName(), redisKey, bytes, ttl))
                 : CacheCommand.async(() -> getCacheWriter().store(getName(), redisKey, bytes, ttl));
-        CacheCommand<Void> put = context.writes().put(redisKey, command, removal(redisKey, blocking));
+        CacheCommand<Void> put = context.writes().put(redisKey, command, deleteCommand(redisKey, blocking));
         // A write that only lacks the replicas' confirmation may count as stored.
         CacheCommand<Void> tolerant = timeout -> put.send(timeout)
                 .exceptionallyCompose(failure ->
-                        outages.toleratesUnconfirmed(failure) ? DONE : CompletableFuture.failedFuture(failure));
-        return pendingClears.spare(redisKey, tolerant, done -> true);
+                        outages.tryIgnoreUnconfirmed(failure) ? DONE : CompletableFuture.failedFuture(failure));
+        return pendingClears.sparedByClears(redisKey, tolerant, /* isStored= */ done -> true);
     }
 
     @Override
@@ -411,15 +414,14 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
         byte[] redisKey = redisKeyOf(key);
         byte[] bytes = encode(value);
         Duration ttl = Expiries.of(this, key, value);
-        CacheCommand<byte[]> put = pendingClears.spare(
-                redisKey,
-                CacheCommand.blocking(() ->
-                        CacheWrite.of(null).call(() -> getCacheWriter().putIfAbsent(getName(), redisKey, bytes, ttl))),
-                Objects::isNull);
+        // The CacheWrite gets no key to delete, since a failover that loses this put brings back no old value.
+        CacheCommand<byte[]> command = CacheCommand.blocking(() ->
+                CacheWrite.of(null).call(() -> getCacheWriter().putIfAbsent(getName(), redisKey, bytes, ttl)));
+        CacheCommand<byte[]> put = pendingClears.sparedByClears(redisKey, command, /* isStored= */ Objects::isNull);
         boolean isBeingCleared = pendingClears.coversKey(redisKey);
         byte[] existing = CacheCommand.resultOf(put.send(null));
-        if (existing != null && (isBeingCleared || LoadClaims.isClaim(existing))) {
-            CacheCommand.resultOf(removal(redisKey, true).send(null));
+        if (existing != null && (isBeingCleared || LoadClaims.isClaim(existing))) { // both count as absent
+            CacheCommand.resultOf(deleteCommand(redisKey, /* blocking= */ true).send(null));
             existing = CacheCommand.resultOf(put.send(null));
         }
         evictNear(redisKey);
@@ -434,7 +436,8 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
     private void evict(CacheScope scope, byte[] redisKey) {
         supersede(redisKey);
         boolean blocking = mayBlock();
-        finish(redisKey, null, blocking, outages.write(Operation.UPDATE, scope, redisKey, removal(redisKey, blocking)));
+        CacheCommand<Boolean> deletion = deleteCommand(redisKey, blocking);
+        awaitOrRemember(redisKey, null, blocking, outages.write(Operation.UPDATE, scope, redisKey, deletion));
     }
 
     @Override
@@ -458,7 +461,7 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
         byte[] redisKey = redisKeyOf(key);
         supersede(redisKey);
         try {
-            return evictBlocking(redisKey, removal(redisKey, true));
+            return evictBlocking(redisKey, deleteCommand(redisKey, /* blocking= */ true));
         } catch (RuntimeException e) {
             throwUnlessRefusedOnEventLoop(e);
             evict(key);
@@ -466,7 +469,7 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
         }
     }
 
-    /** The client refuses to block the event loop that serves its connection. */
+    /** The client refuses to block the event loop that serves its connection. The callers then fall back to an asynchronous change. */
     private void throwUnlessRefusedOnEventLoop(RuntimeException failure) {
         if (mayBlock() || Causes.find(failure, RefusedException.class) == null) {
             throw failure;
@@ -480,8 +483,8 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
         return Boolean.TRUE.equals(existed);
     }
 
-    /** Deletes an entry in Redis. The result says whether it existed. */
-    CacheCommand<Boolean> removal(byte[] redisKey, boolean blocking) {
+    /** The command that deletes an entry in Redis. Its result says whether it existed. */
+    CacheCommand<Boolean> deleteCommand(byte[] redisKey, boolean blocking) {
         CacheCommand<Boolean> deletion = context.writes().deletion(redisKey, blocking);
         return timeout -> {
             context.statistics().incDeletes(getName());
@@ -501,7 +504,7 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
             removeEntries(scope);
         } else {
             pendingClears.checkCapacity(scope);
-            pendingClears.add(scope);
+            pendingClears.add(scope); // clears in the background
         }
     }
 
@@ -510,7 +513,7 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
         requirePrefix(redisKeyOf(keyPattern));
         pendingChanges.supersedeAll();
         CacheCommand<Void> clear = CacheCommand.running(() -> super.clear(keyPattern));
-        CacheCommand.resultOf(context.writes().eviction(null, clear).send(null));
+        CacheCommand.resultOf(context.writes().eviction(/* key= */ null, clear).send(null));
         evictAllNear(scope());
     }
 

@@ -46,13 +46,13 @@ public final class NearValues implements AutoCloseable {
         return nearCache.get(key);
     }
 
-    /** As {@link #read}, without waiting. */
+    /** As {@link #read}, without waiting. The result arrives on a callback thread, so that its callbacks do not block the I/O thread. */
     CompletionStage<@Nullable NearValue> readAsync(byte[] key) {
         misses.increment();
         return nearCache.getAsync(key).thenApplyAsync(value -> value, CallbackThreads.SHARED.next()::schedule);
     }
 
-    /** Whether the value just read may be returned: a replica may lack what the session has seen elsewhere. */
+    /** Whether the value just read and cached is new enough for the session. It may come from a replica that lacks the session's writes. */
     boolean isFreshFor(byte[] key, @Nullable Session session) {
         return session == null || nearCache.kept(key, session) != null;
     }

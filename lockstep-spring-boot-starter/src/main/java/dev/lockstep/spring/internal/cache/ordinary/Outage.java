@@ -24,14 +24,14 @@ import org.springframework.data.redis.connection.RedisConnection;
 import org.springframework.util.DigestUtils;
 
 /**
- * One outage of a Redis shard. It collects the <em>dirty</em> cache keys, whose changes could not be sent, and deletes them when the shard
- * is back, before this process reads them again. Thread-safe.
+ * One outage of a Redis shard. It collects the dirty keys, and {@link #repair} deletes them before this process reads them again. It also
+ * throttles the reads from replicas if those keep failing. Thread-safe.
  */
 final class Outage {
 
     private static final Logger log = LoggerFactory.getLogger(Outage.class);
 
-    /** Beyond this, whole scopes (all entries under a cache's key prefix) are cleared instead. */
+    /** Beyond this, whole scopes are cleared instead. */
     private static final int MAX_DIRTY_KEYS = 100_000;
 
     private static final int DELETE_BATCH_SIZE = 500;
@@ -51,22 +51,19 @@ final class Outage {
     private final long startNanos = System.nanoTime();
     private final PendingClears pendingClears;
 
-    /**
-     * For each dirty key, the digest of the value loaded during the outage, or {@link #ALWAYS_DELETE}. The key is kept if Redis turns out
-     * to hold that value.
-     */
+    /** For each dirty key, the digest of the value loaded during the outage, with which the key may stay; or {@link #ALWAYS_DELETE}. */
     @GuardedBy("this")
     private final Map<ByteBuffer, String> digestByDirtyKey = new LinkedHashMap<>();
 
-    /** The keys whose removal is under way. */
+    /** The keys of the batch that the repair is deleting. They still count as dirty. */
     @GuardedBy("this")
     private Set<ByteBuffer> removing = Set.of();
 
-    /** The scopes whose dirty keys exceeded the limit. */
+    /** The scopes with dirty keys that did not fit into the map. While there is one, every key counts as dirty. */
     @GuardedBy("this")
     private final Set<CacheScope> overflowedScopes = new LinkedHashSet<>();
 
-    /** Ends only under the lock, so that no key is marked afterwards. */
+    /** The phase becomes ENDED only under the lock, so that no key is marked dirty afterwards. */
     private final AtomicReference<OutageState> state = new AtomicReference<>(OutageState.INITIAL);
 
     private final CompletableFuture<@Nullable Void> ended = new CompletableFuture<>();
@@ -95,12 +92,12 @@ final class Outage {
     }
 
     /** Changes the state, and returns the previous one. */
-    OutageState transition(UnaryOperator<OutageState> change) {
+    OutageState getAndUpdateState(UnaryOperator<OutageState> change) {
         return state.getAndUpdate(change);
     }
 
-    private Phase enter(Phase phase) {
-        return transition(before -> before.in(phase)).phase();
+    private Phase getAndSetPhase(Phase phase) {
+        return getAndUpdateState(before -> before.withPhase(phase)).phase();
     }
 
     /** Makes a shutdown wait for the repair, as it would have waited for the caller of a change that is now deferred. */
@@ -124,15 +121,15 @@ final class Outage {
     }
 
     /** Whether to try a read on a replica. After too many consecutive failures, only one read in {@code READS_PER_SAMPLE} is tried. */
-    boolean allowsRead() {
+    boolean tryAdmitRead() {
         return readFailures.get() < MAX_READ_FAILURES || skippedReads.incrementAndGet() % READS_PER_SAMPLE == 0;
     }
 
     /**
      * Marks a key for deletion; false if the outage has already ended.
      *
-     * @param loaded the value with which the key may stay; null for none. Every read during the outage loads its value, so deleting all
-     *     loaded keys would empty the cache on recovery
+     * @param loaded the repair keeps the key if Redis holds this value; null to delete it in any case. During an outage every read loads
+     *     its value, so deleting all loaded keys would empty the cache
      */
     boolean markDirty(CacheScope scope, byte[] key, byte @Nullable [] loaded) {
         return markDirty(
@@ -159,23 +156,23 @@ final class Outage {
     }
 
     /**
-     * Deletes all dirty keys. Fails if the shard is unreachable, and may then be called again.
+     * Deletes all dirty keys in batches, and ends the outage. Fails if the shard is unreachable, and may then be called again.
      *
      * @param onOutageResumed runs if the shard fails again after it had accepted writes
      */
     void repair(Runnable onOutageResumed) {
         try (RedisConnection connection = factory.getConnection()) {
-            connection.stringCommands().get(probeKey);
-            for (Map<ByteBuffer, String> batch = takeBatch(); !batch.isEmpty(); batch = takeBatch()) {
+            connection.stringCommands().get(probeKey); // throws if the shard is still unreachable
+            for (Map<ByteBuffer, String> batch = takeBatchOrEnd(); !batch.isEmpty(); batch = takeBatchOrEnd()) {
                 try {
                     byte[][] outdated = findOutdated(batch);
                     if (outdated.length > 0) {
-                        CacheWrite.deletion(null)
+                        CacheWrite.deletion(/* filter= */ null)
                                 .run(() -> connection.keyCommands().del(outdated));
                     }
-                    enter(Phase.REPAIRING);
+                    getAndSetPhase(Phase.REPAIRING);
                 } catch (RuntimeException e) {
-                    if (enter(Phase.WAITING) == Phase.REPAIRING) {
+                    if (getAndSetPhase(Phase.WAITING) == Phase.REPAIRING) {
                         onOutageResumed.run();
                     }
                     requeue(batch);
@@ -185,6 +182,7 @@ final class Outage {
         }
     }
 
+    /** The keys of the batch, without those that hold the value that was loaded during the outage. */
     private byte[][] findOutdated(Map<ByteBuffer, String> batch) {
         List<ByteBuffer> loaded = batch.keySet().stream()
                 .filter(key -> !ALWAYS_DELETE.equals(batch.get(key)))
@@ -209,8 +207,8 @@ final class Outage {
         return wrappedKey.array();
     }
 
-    /** Takes the next keys to delete. A key that is marked again is deleted again. The outage ends when none is left. */
-    private synchronized Map<ByteBuffer, String> takeBatch() {
+    /** Takes the next keys to delete, and ends the outage if there are none. It first hands the overflowed scopes to the pending clears. */
+    private synchronized Map<ByteBuffer, String> takeBatchOrEnd() {
         overflowedScopes.stream().filter(CacheScope::isClearable).forEach(pendingClears::defer);
         overflowedScopes.clear();
         Map<ByteBuffer, String> batch = new LinkedHashMap<>();
@@ -229,12 +227,13 @@ final class Outage {
         batch.forEach(this::merge);
     }
 
+    /** Marks a key. If it is marked with two different values, neither can be trusted. */
     private synchronized void merge(ByteBuffer key, String digest) {
         digestByDirtyKey.merge(key, digest, (one, other) -> one.equals(other) ? one : ALWAYS_DELETE);
     }
 
     synchronized void end() {
-        enter(Phase.ENDED);
+        getAndSetPhase(Phase.ENDED);
         ended.complete(null);
     }
 }

@@ -1,8 +1,8 @@
 package dev.lockstep.spring.internal.cache.ordinary;
 
 /**
- * The immutable state of one shard's outage. {@link #decide} says what a cache does with a call, and the {@code after...} methods take what
- * has happened. {@link OutageTracker} does the I/O.
+ * The immutable state of one shard's outage. {@link #decide} says what a cache does with a call, and the {@code after...} methods return
+ * the state after a failed call. {@link OutageTracker} does the I/O.
  */
 record OutageState(Cause cause, Phase phase) {
 
@@ -11,7 +11,7 @@ record OutageState(Cause cause, Phase phase) {
 
     enum Cause {
         NONE,
-        /** Only the topology shows the outage. Writes still wait for the failover, so that other processes see them when they return. */
+        /** Only the topology shows the outage. Writes are still sent, so that they have taken effect for all processes when they return. */
         NO_PRIMARY,
         /** A call got no answer, or the topology has shown no primary for as long as a read would have waited. */
         UNREACHABLE,
@@ -22,6 +22,7 @@ record OutageState(Cause cause, Phase phase) {
     }
 
     enum Phase {
+        /** The shard is not back yet. */
         WAITING,
         /** The shard is back, and the dirty keys are being deleted. Writes are sent, or the repair of a busy cache would never end. */
         REPAIRING,
@@ -30,9 +31,9 @@ record OutageState(Cause cause, Phase phase) {
 
     enum Operation {
         READ,
-        /** A write that stores a loaded value, and that nobody relies on. */
+        /** Nobody relies on a fill, so it never waits long. */
         FILL,
-        /** An eviction, or any other put. It waits for a failover, unless the application prefers to defer it. */
+        /** An update waits for a failover, unless the application prefers to defer it. */
         UPDATE
     }
 
@@ -59,7 +60,7 @@ record OutageState(Cause cause, Phase phase) {
         if (phase == Phase.WAITING && (dirty || cause != Cause.NO_PRIMARY)) {
             return Action.SKIP;
         }
-        // While a clear is pending, no read tests whether the shard is reachable.
+        // A pending clear makes all reads skip Redis, so an outage would be unnoticed: the write must not wait long.
         return operation == Operation.FILL || clearPending ? Action.SEND_BRIEFLY : Action.SEND;
     }
 
@@ -79,7 +80,7 @@ record OutageState(Cause cause, Phase phase) {
         return new OutageState(wasUnreachable() ? Cause.REFUSING_LATER : Cause.REFUSING, phase);
     }
 
-    OutageState in(Phase next) {
+    OutageState withPhase(Phase next) {
         return new OutageState(cause, next);
     }
 }

@@ -40,15 +40,13 @@ import reactor.core.scheduler.Schedulers;
  *
  * <ol>
  *   <li>A call that cannot reach a shard starts an {@code Outage} for it. Later reads of that shard count as misses without waiting.
- *   <li>Writes are <em>deferred</em>: they are not sent, and their keys are marked <em>dirty</em>, since Redis may keep older values.
- *   <li>A background <em>repair</em> deletes the dirty keys once the shard is back, and then ends the outage.
+ *   <li>Writes to that shard are deferred: their keys are marked dirty.
+ *   <li>A background task tries the repair every 100 ms. Its success ends the outage.
  * </ol>
  *
- * <p>If the application reads from replicas, they keep serving the keys that are not dirty, so no read fails. Therefore any call starts an
- * outage while the topology shows no primary, and the shard counts as unreachable once that has lasted for the read timeout. Until then a
- * miss marks its key, or the <em>fill</em> (the write that stores the loaded value) would wait for the failover.
- *
- * <p>{@link OutageState} has the rules. A <em>scope</em> is the set of a cache's entries under one key prefix.
+ * <p>If the application reads from replicas, its reads keep succeeding, and so would never reveal an outage. Therefore any call also starts
+ * one while the topology shows no primary. Once that has lasted for the read timeout, the shard counts as unreachable, as if a read had
+ * failed. A primary that refuses writes, or is out of memory, starts an outage too, but goes on serving the keys that are not dirty.
  */
 public final class OutageTracker implements AutoCloseable {
 
@@ -61,7 +59,9 @@ public final class OutageTracker implements AutoCloseable {
 
     private final LockstepConnectionFactory factory;
     private final @Nullable Duration readTimeout;
+    /** How long an update waits before it is deferred; null for the client's own timeout, which outlasts a failover. */
     private final @Nullable Duration updateTimeout;
+
     private final Map<String, Outage> byShard = new ConcurrentHashMap<>();
     /** Incremented whenever writes start to be deferred, so that a write can detect that this happened while it was in flight. */
     private final AtomicInteger outageStarts = new AtomicInteger();
@@ -94,22 +94,23 @@ public final class OutageTracker implements AutoCloseable {
         return bypassedReads.sum();
     }
 
+    /** Says whether to skip a call, to send it with the read timeout (SEND_BRIEFLY), or with the update timeout (SEND). Changes nothing. */
     private Action decide(Operation operation, byte[] key, @Nullable Outage outage) {
         boolean clearPending = pendingClears.coversKey(key);
         if (outage == null) {
-            return OutageState.NONE.decide(operation, false, clearPending, false);
+            return OutageState.NONE.decide(operation, /* dirty= */ false, clearPending, /* replicaReads= */ false);
         }
-        // The key may have been marked while its shard was unknown, or was another.
+        // A read asks all outages, since the key may have been marked while it belonged to another or an unknown shard.
         boolean dirty = operation == Operation.READ
                 ? byShard.values().stream().anyMatch(any -> any.isDirty(key))
                 : outage.isDirty(key);
         return outage.state().decide(operation, dirty, clearPending, factory.readsFromReplicas() && hasReplica(key));
     }
 
-    /** Whether a read of this key must bypass Redis now; counts the read if so. */
+    /** Returns whether a read of this key must bypass Redis now, and counts the read if so. May start an outage. */
     boolean tryBypassRead(byte[] key) {
-        Outage outage = observe(key);
-        if (decide(Operation.READ, key, outage) != Action.SKIP && (outage == null || outage.allowsRead())) {
+        Outage outage = detectOutage(key);
+        if (decide(Operation.READ, key, outage) != Action.SKIP && (outage == null || outage.tryAdmitRead())) {
             return false;
         }
         bypassedReads.increment();
@@ -118,7 +119,7 @@ public final class OutageTracker implements AutoCloseable {
 
     private boolean hasReplica(byte[] key) {
         Shard shard = ownerOf(key);
-        // The topology is empty (version 0) until this process has seen a primary.
+        // Until this process has seen a primary, the topology is empty (version 0), so go by earlier replica reads.
         return factory.lockstep().topology().version() == 0
                 ? factory.lockstep().stats().replicaReads() > 0
                 : shard != null && shard.replicas().stream().anyMatch(Node::reachable);
@@ -131,7 +132,7 @@ public final class OutageTracker implements AutoCloseable {
             return false;
         }
         Node primary = shard.primary();
-        // isolation() is non-null if unreachable sentinels may have replaced the primary.
+        // isolation() is set if sentinels out of reach may have replaced the primary; problem(), if calls have to wait.
         return (primary == null || !primary.reachable() || factory.lockstep().isolation() != null)
                 && factory.lockstep().problem() != null;
     }
@@ -156,32 +157,33 @@ public final class OutageTracker implements AutoCloseable {
         }
     }
 
-    /** Keeps the fill that follows a miss from waiting for a failover. */
+    /** Marks a missed key dirty in the first moments without a primary, when its fill would still be sent and wait for the failover. */
     void onMiss(Supplier<CacheScope> scope, byte[] key) {
         Outage outage = lacksPrimary(key) ? getOrStartOutage(key) : null;
         if (outage != null && !outage.state().wasUnreachable()) {
-            outage.markDirty(scope.get(), key, null);
+            outage.markDirty(scope.get(), key, /* loaded= */ null);
         }
     }
 
     /**
-     * Returns whether storing a loaded value is skipped because of an outage. A store that waited for the failover could restore a value
-     * that other processes have evicted meanwhile. The key stays if Redis turns out to have that value.
+     * Defers a fill during an outage, and returns true if the caller must not send it. A fill that waited for the failover could restore a
+     * value that other processes have evicted meanwhile.
      */
     boolean trySkipFill(CacheScope scope, byte[] key, byte[] value, boolean mayBlock) {
         if (factory.readsFromReplicas() && mayBlock && isOnReplica(key, value)) {
             return true;
         }
         onMiss(() -> scope, key);
-        return deferOrDecide(Operation.FILL, scope, key, value) == Action.SKIP;
+        return decideOrDeferWrite(Operation.FILL, scope, key, value) == Action.SKIP;
     }
 
+    /** Whether the key's shard has an outage, or a pending clear covers the key. */
     boolean isUnavailable(byte[] key) {
         return outageOf(key) != null || pendingClears.coversKey(key);
     }
 
     /** The outage of the key's shard, which begins now if the topology shows one. */
-    private @Nullable Outage observe(byte[] key) {
+    private @Nullable Outage detectOutage(byte[] key) {
         return lacksPrimary(key) ? getOrStartOutage(key) : outageOf(key);
     }
 
@@ -214,52 +216,60 @@ public final class OutageTracker implements AutoCloseable {
     private void onReadFailed(byte[] key, RuntimeException failure) {
         throwUnlessTolerated(failure);
         bypassedReads.increment();
-        if (isOutage(failure)) { // otherwise the primary has refused the GETEX of a cache with time-to-idle
+        // A read can also be refused like a write, since a cache with time-to-idle reads by GETEX. That is just a miss.
+        if (isOutage(failure)) {
             onUnreachable(key, reasonOf(failure)).onReadFailed();
         }
     }
 
-    /** Changes a key, or marks it dirty during an outage. The result is null then. */
+    /** Sends a command that changes a key. During an outage it defers the write instead, and the result is null. */
     <T> CompletableFuture<@Nullable T> write(
             Operation operation, CacheScope scope, byte[] key, CacheCommand<T> command) {
-        return write(operation, scope, key, null, command);
+        return write(operation, scope, key, /* value= */ null, command);
     }
 
-    /** @param value what the command stores. If it times out, and Redis turns out to have run it, the entry stays */
+    /** @param value what the command stores. If the command times out although Redis has run it, the repair keeps the entry */
     <T> CompletableFuture<@Nullable T> write(
             Operation operation, CacheScope scope, byte[] key, byte @Nullable [] value, CacheCommand<T> command) {
         int startsBefore = outageStarts.get();
-        Action action = deferOrDecide(operation, scope, key, null);
+        Action action = decideOrDeferWrite(operation, scope, key, /* loaded= */ null);
         if (action == Action.SKIP) {
             return CompletableFuture.completedFuture(null);
         }
         Thread caller = Thread.currentThread();
-        return command.send(action == Action.SEND ? updateTimeout : readTimeout).handle((result, failure) -> {
+        Duration timeout = action == Action.SEND_BRIEFLY ? readTimeout : updateTimeout;
+        return command.send(timeout).handle((result, failure) -> {
             if (failure != null) {
                 onWriteFailed(operation, scope, key, value, CacheCommand.unwrap(failure));
             } else if (outageStarts.get() != startsBefore) {
                 // An outage began while this write was in flight. A newer write of the key may have been deferred, so
                 // this value must not stay.
-                boolean blocking =
-                        Thread.currentThread() == caller && scope.cache().mayBlock();
-                Executor executor = blocking ? Runnable::run : CacheCommand.BLOCKING_THREADS;
-                executor.execute(() -> CacheCommand.resultOf(
-                        write(Operation.UPDATE, scope, key, new EntryWrites(factory).deletion(key, true))));
+                deleteAfterWrite(scope, key, caller);
             }
             return result;
         });
     }
 
-    /** Decides on a write, and marks its key dirty if it is skipped. */
-    private Action deferOrDecide(Operation operation, CacheScope scope, byte[] key, byte @Nullable [] loaded) {
-        Outage outage = observe(key);
-        Action action = decide(operation, key, outage);
-        boolean hasEnded = action == Action.SKIP && outage != null && !defer(outage, operation, scope, key, loaded);
-        return hasEnded ? decide(operation, key, null) : action;
+    /** Deletes a key with a blocking call: on the writing thread if that is the current one and may block, else in the background. */
+    private void deleteAfterWrite(CacheScope scope, byte[] key, Thread writer) {
+        boolean mayBlock = Thread.currentThread() == writer && scope.cache().mayBlock();
+        Executor executor = mayBlock ? Runnable::run : CacheCommand.BLOCKING_THREADS;
+        CacheCommand<Boolean> deletion = new EntryWrites(factory).deletion(key, /* blocking= */ true);
+        executor.execute(() -> CacheCommand.resultOf(write(Operation.UPDATE, scope, key, deletion)));
     }
 
-    /** Returns false if the outage has already ended. */
-    private static boolean defer(
+    /** Decides on a write. If the result is SKIP, the write has been deferred. */
+    private Action decideOrDeferWrite(Operation operation, CacheScope scope, byte[] key, byte @Nullable [] loaded) {
+        Outage outage = detectOutage(key);
+        Action action = decide(operation, key, outage);
+        if (action == Action.SKIP && outage != null && !tryDefer(outage, operation, scope, key, loaded)) {
+            return decide(operation, key, /* outage= */ null);
+        }
+        return action;
+    }
+
+    /** Marks the key dirty, and makes a shutdown wait for the repair of an update. Returns false if the outage has ended meanwhile. */
+    private static boolean tryDefer(
             Outage outage, Operation operation, CacheScope scope, byte[] key, byte @Nullable [] loaded) {
         if (operation == Operation.UPDATE) {
             outage.delayStop();
@@ -275,10 +285,9 @@ public final class OutageTracker implements AutoCloseable {
                     + " maxmemory-policy that evicts");
         }
         Outage outage;
-        do {
-            // A primary that only refuses writes goes on serving the keys that are not dirty.
+        do { // again if the outage has ended before the key was marked
             outage = isOutage(failure) ? onUnreachable(key, reasonOf(failure)) : getOrStartOutage(key);
-        } while (!defer(outage, operation, scope, key, value) && !closed);
+        } while (!tryDefer(outage, operation, scope, key, value) && !closed);
         recordIfRefused(shardOf(key), outage, failure);
     }
 
@@ -293,7 +302,8 @@ public final class OutageTracker implements AutoCloseable {
             return;
         }
         outage.resetReadFailures();
-        if (!outage.transition(OutageState::afterRefusal).isRefusing()) {
+        OutageState before = outage.getAndUpdateState(OutageState::afterRefusal);
+        if (!before.isRefusing()) {
             log.warn(
                     "Caching is paused and evictions are deferred because {} rejects writes: {}",
                     describe(shard),
@@ -301,7 +311,7 @@ public final class OutageTracker implements AutoCloseable {
         }
     }
 
-    /** Clears a cache's entries under one prefix, now or as soon as all shards are reachable. */
+    /** Clears a scope now, or else in the background as soon as all shards are reachable. */
     void clear(CacheScope scope) {
         if (byShard.values().stream().noneMatch(outage -> outage.state().wasUnreachable())
                 && !pendingClears.isDeferred(scope)) {
@@ -321,7 +331,6 @@ public final class OutageTracker implements AutoCloseable {
         pendingClears.defer(scope);
     }
 
-    /** The outage of the key's shard, which begins now if there is none. */
     private Outage getOrStartOutage(byte[] key) {
         Outage existing = outageOf(key);
         if (existing != null) {
@@ -340,7 +349,8 @@ public final class OutageTracker implements AutoCloseable {
 
     private Outage onUnreachable(byte[] key, String reason) {
         Outage outage = getOrStartOutage(key);
-        if (!outage.transition(OutageState::afterNoAnswer).wasUnreachable()) {
+        OutageState before = outage.getAndUpdateState(OutageState::afterNoAnswer);
+        if (!before.wasUnreachable()) {
             outageStarts.incrementAndGet();
             log.warn(
                     "Caches bypass {} until it is reachable again; values are loaded from their source{}. Cause: {}",
@@ -371,7 +381,7 @@ public final class OutageTracker implements AutoCloseable {
             return;
         }
         try {
-            outage.repair(outageStarts::incrementAndGet);
+            outage.repair(/* onOutageResumed= */ outageStarts::incrementAndGet);
         } catch (RuntimeException e) {
             recordIfRefused(shard, outage, e);
             if (isTemporary(e) || closed || !factory.isRunning()) { // a stopped application may be started again
@@ -401,10 +411,10 @@ public final class OutageTracker implements AutoCloseable {
     }
 
     /**
-     * Whether to ignore a write's failure because it only lacks the replicas' confirmation. A cache that tolerates a dead primary should
-     * also tolerate a dead replica.
+     * Returns true, and warns once, if a write has failed only because the replicas did not confirm it. A cache that tolerates a dead
+     * primary should also tolerate a dead replica.
      */
-    boolean toleratesUnconfirmed(Throwable failure) {
+    boolean tryIgnoreUnconfirmed(Throwable failure) {
         NotDurableException cause = readTimeout == null ? null : Causes.find(failure, NotDurableException.class);
         if (cause != null && !unconfirmedLogged.getAndSet(true)) {
             log.warn(
@@ -423,7 +433,7 @@ public final class OutageTracker implements AutoCloseable {
         return isOutage(failure) || isRefusal(failure) || isOutOfMemory(failure);
     }
 
-    /** No refusal of all writes: deletions still succeed, and free memory. */
+    /** Unlike a refusal, this fails only puts: deletions still succeed, and free memory. */
     private static boolean isOutOfMemory(Throwable failure) {
         return reasonOf(failure).startsWith("OOM ");
     }

@@ -21,9 +21,9 @@ import org.springframework.data.redis.RedisConnectionFailureException;
 import reactor.core.scheduler.Schedulers;
 
 /**
- * Runs the cache clears that their callers cannot wait for, on an event loop or in an outage, and retries them until they succeed. Until a
- * scope (a cache's entries under one key prefix) is cleared, this process bypasses it, except for the entries that it has put since.
- * Thread-safe.
+ * Runs cache clears in the background, and retries them until they succeed. A clear comes here if its caller cannot wait: on an event loop
+ * ({@link #add}), or during an outage ({@link #defer}). Until a scope is cleared, this process bypasses its entries, except for those that
+ * it has put since. A <em>removal</em> is one attempt to delete a scope's entries; a clear may need several. Thread-safe.
  */
 final class PendingClears implements AutoCloseable {
 
@@ -38,14 +38,16 @@ final class PendingClears implements AutoCloseable {
     /** The queue of each cache. It runs one removal at a time, so that many tenants do not occupy all threads in an outage. */
     private final Map<LockstepCache, Map<CacheScope, Clear>> queues = new HashMap<>();
 
-    /** Prefix length to prefix to its clears. Every cache call looks its key up here, without a lock. */
+    /** The same clears, by the length of their prefix and then by the prefix. Every cache call looks its key up here, without a lock. */
     private final Map<Integer, Map<String, List<Clear>>> byPrefix = new ConcurrentHashMap<>();
 
     /** The caches whose queue has been held up by a failure. */
     private final Set<LockstepCache> deferred = ConcurrentHashMap.newKeySet();
 
     private final Set<LockstepCache> warned = ConcurrentHashMap.newKeySet();
+    /** Completes when all queues are empty. A shutdown waits for it. */
     private CompletableFuture<@Nullable Void> drained = new CompletableFuture<>();
+
     private volatile boolean closed;
 
     PendingClears(LockstepConnectionFactory factory) {
@@ -89,7 +91,7 @@ final class PendingClears implements AutoCloseable {
                 .computeIfAbsent(scope.prefix(), any -> new CopyOnWriteArrayList<>())
                 .add(clear);
         if (queue.size() == 1) {
-            clear.start(0);
+            clear.start(/* delayMillis= */ 0);
         }
     }
 
@@ -123,7 +125,7 @@ final class PendingClears implements AutoCloseable {
         String prefix = clear.scope.prefix();
         Map<String, List<Clear>> prefixes = Objects.requireNonNull(byPrefix.get(prefix.length()));
         Objects.requireNonNull(prefixes.get(prefix)).remove(clear);
-        if (prefixes.remove(prefix, List.of()) && prefixes.isEmpty()) {
+        if (prefixes.remove(prefix, List.of()) && prefixes.isEmpty()) { // removes the prefix only if its list is empty
             byPrefix.remove(prefix.length());
         }
     }
@@ -142,7 +144,7 @@ final class PendingClears implements AutoCloseable {
         return !byPrefix.isEmpty() && clearsOf(key).anyMatch(clear -> !clear.laterPuts.isStored(key));
     }
 
-    /** The clears of all caches, since those without a prefix share their entries. */
+    /** The clears whose prefix matches the key. They may be of any cache, since caches without a prefix share their entries. */
     private Stream<Clear> clearsOf(byte[] key) {
         String text = CacheScope.textOf(key);
         return byPrefix.entrySet().stream()
@@ -151,18 +153,18 @@ final class PendingClears implements AutoCloseable {
     }
 
     /**
-     * Returns a put whose value outlasts the clears that are pending when it is sent.
+     * Wraps a put, so that the clears that are pending when it is sent do not delete its value.
      *
      * @param isStored whether a result means that the put has replaced the entry
      */
-    <T> CacheCommand<T> spare(byte[] key, CacheCommand<T> put, Predicate<@Nullable T> isStored) {
+    <T> CacheCommand<T> sparedByClears(byte[] key, CacheCommand<T> put, Predicate<@Nullable T> isStored) {
         return timeout -> {
             if (byPrefix.isEmpty()) {
                 return put.send(timeout);
             }
             CompletableFuture<Boolean> outcome = new CompletableFuture<>();
             clearsOf(key).forEach(clear -> clear.laterPuts.add(key, outcome));
-            return CompletableFuture.completedFuture(put)
+            return CompletableFuture.completedFuture(put) // so that the outcome is also completed if send() throws
                     .thenCompose(command -> command.send(timeout))
                     .whenComplete((result, failure) -> outcome.complete(failure == null && isStored.test(result)));
         };
@@ -203,11 +205,13 @@ final class PendingClears implements AutoCloseable {
 
         private void step(BooleanSupplier removal) {
             try {
-                if (removal.getAsBoolean()) {
+                boolean wasLastStep = removal.getAsBoolean();
+                if (wasLastStep) {
                     scope.cache().evictAllNear(scope);
-                    onRemovalEnded(this, laterPuts.awaitSpared(), 0);
+                    // A spared put that has failed may have left an old entry, so the removal must run again.
+                    onRemovalEnded(this, /* isComplete= */ laterPuts.awaitSpared(), /* pauseMillis= */ 0);
                 } else {
-                    schedule(removal, 0);
+                    schedule(removal, /* delayMillis= */ 0);
                 }
             } catch (RuntimeException e) {
                 deferred.add(scope.cache());
@@ -221,7 +225,7 @@ final class PendingClears implements AutoCloseable {
                             scope.cache().getName(),
                             OutageTracker.reasonOf(e));
                 }
-                onRemovalEnded(this, false, ERROR_RETRY_MILLIS);
+                onRemovalEnded(this, /* isComplete= */ false, ERROR_RETRY_MILLIS);
             }
         }
     }

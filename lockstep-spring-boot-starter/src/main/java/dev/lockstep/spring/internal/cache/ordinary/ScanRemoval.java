@@ -18,9 +18,7 @@ final class ScanRemoval {
 
     private static final int SCAN_COUNT = 1000;
 
-    /**
-     * The scan is repeated if the topology changed during it. The passes are limited, since resharding may take hours while a caller waits.
-     */
+    /** The scan is repeated if the topology has changed during it, but not for ever: resharding may take hours while a caller waits. */
     private static final int MAX_PASSES = 3;
 
     private final LockstepConnectionFactory factory;
@@ -56,7 +54,7 @@ final class ScanRemoval {
         return pattern.toByteArray();
     }
 
-    /** Makes one step; true if it was the last. After a failure the next call repeats that step only. */
+    /** Deletes one page of the scan; true if it was the last. After a failure the next call repeats that step only. */
     @SuppressWarnings("ReferenceEquality")
     boolean step() {
         boolean first = cursor == ScanCursor.INITIAL;
@@ -81,10 +79,12 @@ final class ScanRemoval {
             }
         }
         cursor = page.isFinished() ? ScanCursor.INITIAL : page;
-        // A slot may have moved to a shard that was done, or a new primary may have brought entries back.
+        // After a change of the layout, scan again: a slot may have moved to a shard that was already scanned, or a
+        // new primary may have brought entries back.
         return page.isFinished() && (layoutAtPassStart.equals(currentLayout()) || ++passes == MAX_PASSES);
     }
 
+    /** The slots and the primary's process of each shard. */
     private List<String> currentLayout() {
         List<String> all = new ArrayList<>();
         for (Shard shard : factory.lockstep().topology().shards()) {

@@ -7,20 +7,19 @@ import java.time.Duration;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** Deletes a cache's entries under one key prefix from Redis, by SCAN or by the writer's own strategy. */
+/** Deletes the entries of a scope from Redis: by Lockstep's SCAN if the writer's clear strategy permits, else by the writer's own clear. */
 public record ScopeRemover(CacheScope scope, LockstepCache.Context context) {
 
-    /** @param timeout of each command; null for that of the client */
+    /** Deletes the entries while the caller waits. The timeout is for each command; null for that of the client. */
     void removeAll(@Nullable Duration timeout) {
-        CacheCommand.resultOf(context.writes()
-                .eviction(null, CacheCommand.running(this::removeAll))
-                .send(timeout));
+        CacheCommand<Void> removal = CacheCommand.running(this::removeAll);
+        CacheCommand.resultOf(
+                context.writes().eviction(/* key= */ null, removal).send(timeout));
     }
 
     private void removeAll() {
-        if (context.clearStrategy() != ClearStrategy.KEYS) {
-            // Runs the writer's own clear() on the pattern that the scope has captured.
-            new PinnedKeyCache(scope.cache(), scope.patternBytes()).clear();
+        if (context.clearStrategy() != ClearStrategy.KEYS) { // only KEYS, which blocks the server, is worth replacing
+            clearByWriter();
             return;
         }
         BooleanSupplier removal = steps();
@@ -30,7 +29,7 @@ public record ScopeRemover(CacheScope scope, LockstepCache.Context context) {
         } while (!done);
     }
 
-    /** As {@link #removeAll}, one step per call; true after the last. A failed step can be repeated. */
+    /** For a background clear. Each call of the result makes one step, and returns true after the last. A failed step can be repeated. */
     public BooleanSupplier incrementalRemoval(LaterPuts spared) {
         BooleanSupplier steps = steps();
         return () -> CacheWrite.deletion(spared).call(steps::getAsBoolean);
@@ -51,9 +50,13 @@ public record ScopeRemover(CacheScope scope, LockstepCache.Context context) {
                     }
                 }
             }
-            new PinnedKeyCache(scope.cache(), scope.patternBytes()).clear();
+            clearByWriter(); // in one step, since the scan does not apply or is forbidden
             return true;
         };
+    }
+
+    private void clearByWriter() {
+        new PinnedKeyCache(scope.cache(), scope.patternBytes()).clear();
     }
 
     /** The Redis user's ACL may allow only the commands that Spring uses. */

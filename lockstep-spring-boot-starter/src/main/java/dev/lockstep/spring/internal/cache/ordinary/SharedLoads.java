@@ -20,9 +20,11 @@ import org.jspecify.annotations.Nullable;
  * <p>The first caller loads. The other threads of this process wait for its result. If it fails, they all load at once, since
  * failing one by one would multiply the wait. Between processes, a lock key in Redis ({@link LoadClaims}) decides.
  *
- * <p>A load may itself be waiting for a caller of its key, as when it hands a nested call to another thread. Nothing links the two, but that
- * caller has another {@link CallPath}. So the first caller of each other path waits only briefly, and then loads for all of its path. A slow
- * load is thus repeated once per path, however many callers there are. Thread-safe.
+ * <p>Waiting can deadlock: a loader may hand a nested call for the same key to another thread, and wait for it. Such a call is recognized
+ * only by its different stack, or {@link CallPath}. So the first caller on each other path waits just briefly, and then loads for all
+ * callers on its path. A slow load is thus repeated once per path, however many callers there are.
+ *
+ * <p>A write of the key in this process <em>supersedes</em> a running load, whose value must then not stay in Redis. Thread-safe.
  */
 public final class SharedLoads {
 
@@ -50,7 +52,7 @@ public final class SharedLoads {
         private final Map<Integer, LoadTicket> firstWaiterByPath = new ConcurrentHashMap<>();
 
         private final CompletableFuture<byte @Nullable []> result = new CompletableFuture<>();
-        /** What the other callers wait for: the result, or null once this load has taken too long. */
+        /** What the other callers wait for: the result, or null once this load is <em>overdue</em> (too slow, or cancelled). */
         private final CompletableFuture<byte @Nullable []> resultOrTimeout = result.copy();
 
         private byte @Nullable [] sharedValue;
@@ -96,7 +98,7 @@ public final class SharedLoads {
          */
         void complete(byte @Nullable [] value) {
             if (inFlightByKey.remove(key, this)) {
-                SharedLoads.supersede(replaced);
+                SharedLoads.supersede(replaced); // writes can no longer find the overdue loads through this ticket
             }
             if (result.complete(value)) {
                 releaseClaim(LoadClaims.Claim::release);
@@ -118,17 +120,17 @@ public final class SharedLoads {
             }
         }
 
-        /** The value for a waiting caller; null if it has to load. */
-        private CompletableFuture<byte @Nullable []> resultFor(LoadTicket waiter) {
+        /** Enlists a waiting caller, and returns the value that it gets; null if it has to load. */
+        private CompletableFuture<byte @Nullable []> addWaiter(LoadTicket waiter) {
             if (waiter.callPath == callPath) {
                 return resultOrTimeout;
             }
             LoadTicket first = firstWaiterByPath.putIfAbsent(waiter.callPath, waiter);
-            return first == null
-                    ? resultOrTimeout
-                            .copy()
-                            .completeOnTimeout(null, CallPath.MAX_WAIT_FOR_OTHER.toMillis(), TimeUnit.MILLISECONDS)
-                    : resultOrTimeout.applyToEither(first.resultOrTimeout, value -> value);
+            if (first != null) {
+                return resultOrTimeout.applyToEither(first.resultOrTimeout, value -> value);
+            }
+            long briefWaitMillis = CallPath.MAX_WAIT_FOR_OTHER.toMillis();
+            return resultOrTimeout.copy().completeOnTimeout(null, briefWaitMillis, TimeUnit.MILLISECONDS);
         }
 
         private LoadTicket completeWithExisting(byte[] value) {
@@ -147,22 +149,22 @@ public final class SharedLoads {
      */
     CompletableFuture<LoadTicket> acquire(byte[] key, int callPath, Predicate<byte[]> isValue, boolean localOnly) {
         LoadTicket ticket = new LoadTicket(key, callPath);
-        LoadTicket other = register(ticket);
+        LoadTicket other = registerIfAbsent(ticket);
         if (other == null) {
             return localOnly ? CompletableFuture.completedFuture(ticket) : claimAcrossProcesses(ticket, isValue);
         }
-        return other.resultFor(ticket).thenApply(value -> {
+        return other.addWaiter(ticket).thenApply(value -> {
             ticket.sharedValue = value;
             // Only the registered load learns of changes to the key, so the others must not store their values.
-            if (value == null && register(ticket) != null) {
+            if (value == null && registerIfAbsent(ticket) != null) {
                 ticket.superseded = true;
             }
             return ticket;
         });
     }
 
-    /** Makes this the load that other callers wait for, unless there is one that is not overdue, which it returns. */
-    private @Nullable LoadTicket register(LoadTicket ticket) {
+    /** Returns the key's running load. If there is none, or it is overdue, registers the ticket as the running load and returns null. */
+    private @Nullable LoadTicket registerIfAbsent(LoadTicket ticket) {
         LoadTicket registered = inFlightByKey.compute(ticket.key, (key, other) -> {
             if (other != null && !other.resultOrTimeout.isDone()) {
                 return other;
@@ -185,7 +187,7 @@ public final class SharedLoads {
 
     /** A ticket for which no other caller waits. */
     LoadTicket unshared(byte[] key) {
-        return new LoadTicket(key, 0);
+        return new LoadTicket(key, /* callPath= */ 0);
     }
 
     /** Call before this process changes a key, so that later callers do not get the result of a running load. */
@@ -193,7 +195,7 @@ public final class SharedLoads {
         supersede(inFlightByKey.remove(ByteBuffer.wrap(key)));
     }
 
-    /** As {@code supersede(byte[])}, for all keys under the scope's key prefix. */
+    /** As {@code supersede(byte[])}, for all keys of the scope. */
     void supersedeAll(CacheScope scope) {
         String prefix = scope.prefix();
         for (LoadTicket ticket : inFlightByKey.values()) {
@@ -206,8 +208,8 @@ public final class SharedLoads {
     private static void supersede(@Nullable LoadTicket newest) {
         for (LoadTicket ticket = newest; ticket != null; ticket = ticket.replaced) {
             ticket.superseded = true;
-            // The check delays the DEL, usually until after the caller's write. Before it, another process would load
-            // again.
+            // Checking the holder first takes a round trip, so the claim usually outlasts the superseding write.
+            // If it ended before that write, another process would load the old value again.
             ticket.releaseClaim(LoadClaims.Claim::releaseIfStillHeld);
         }
     }

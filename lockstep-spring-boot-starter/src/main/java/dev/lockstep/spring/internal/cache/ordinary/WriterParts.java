@@ -14,16 +14,16 @@ import org.springframework.data.redis.core.RedisAccessor;
 import org.springframework.data.redis.core.RedisTemplate;
 
 /**
- * The internals of a {@link RedisCacheWriter}.
+ * What Lockstep needs to know of a {@link RedisCacheWriter}, read by reflection. A writer is <em>custom</em> unless it is Spring's own.
  *
- * @param writer an equivalent writer whose calls wait for the server's reply
+ * @param writer a custom writer itself. For Spring's, an equivalent one whose calls wait for the server's reply: since Spring Data 4 they
+ *     do not by default, so a failed write would go unnoticed
  */
 public record WriterParts(
         RedisConnectionFactory factory,
         CacheStatisticsCollector statistics,
         RedisCacheWriter writer,
         ClearStrategy clearStrategy) {
-    /* Since Spring Data 4, the writer is asynchronous by default, so a failed write goes unnoticed. */
 
     public enum ClearStrategy {
         /** By KEYS, which blocks the server. Lockstep uses SCAN and UNLINK instead. */

@@ -43,6 +43,8 @@ public final class FactoryDeployment {
      * has the same type in every Spring Boot release, and may have been built by the application itself. */
 
     private static final int SENTINEL_PORT = 26379;
+    /** The socket timeout fails no call, but triggers a check of the server. So Spring's command timeout replaces it only if shorter. */
+    private static final Duration DEFAULT_SOCKET_TIMEOUT = Duration.ofMillis(250);
 
     private final LettuceConnectionFactory factory;
     private final LettuceClientConfiguration clientConfiguration;
@@ -151,9 +153,7 @@ public final class FactoryDeployment {
         Duration commandTimeout = clientConfiguration.getCommandTimeout();
         if (properties.socketTimeout() != null) {
             builder.socketTimeout(properties.socketTimeout());
-            // Lockstep's socket timeout, 250 ms by default, fails no call: it triggers a check of the server. Spring's
-            // command timeout replaces it only if it is shorter.
-        } else if (commandTimeout.compareTo(Duration.ofMillis(250)) < 0 && !commandTimeout.isZero()) {
+        } else if (commandTimeout.compareTo(DEFAULT_SOCKET_TIMEOUT) < 0 && !commandTimeout.isZero()) {
             builder.socketTimeout(commandTimeout);
         }
         Duration connectTimeout = clientConfiguration
@@ -185,8 +185,7 @@ public final class FactoryDeployment {
                 .getClientOptions()
                 .map(ClientOptions::getSslOptions)
                 .orElse(ClientOptions.DEFAULT_SSL_OPTIONS);
-        // The client takes its own certificate and the trusted ones from the SSLContext. With FULL, it also checks
-        // the server's host name.
+        // The Tls names no files, and only decides whether host names are checked. The SSLContext does all the rest.
         builder.tls(new Tls(verify == SslVerifyMode.FULL ? SslVerifyMode.FULL : SslVerifyMode.CA, null, null, null));
         JdkSslContext context = sslContext(options, verify);
         builder.sslContext(context.context(), effectiveParameters(context, options));

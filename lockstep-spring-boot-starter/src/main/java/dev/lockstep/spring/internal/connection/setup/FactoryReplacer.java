@@ -106,7 +106,7 @@ public final class FactoryReplacer
         Deployment.Builder deploymentBuilder = MasterReplicaNodesProperty.addTo(ofFactory, environment)
                 .keepAliveTimeout(properties.keepAliveTimeout())
                 .holdWhenIsolated(properties.holdWhenIsolated());
-        // Only on request: the data of an application that has run without Lockstep is in database 0.
+        // Only on request: Spring Boot ignores the property for a cluster, so existing data is in database 0.
         if (properties.selectClusterDatabase() && original.isClusterAware()) {
             deploymentBuilder.database(environment.getProperty("spring.data.redis.database", Integer.class, 0));
         }
@@ -139,18 +139,24 @@ public final class FactoryReplacer
                 .map(ClientOptions::getConfiguredProtocolVersion)
                 .ifPresent(builder::protocolVersion);
         properties.keyTimeout().forEach(builder::keyTimeout);
-        views.replicaPreference().accept(builder);
+        String preferReplicas = properties.preferReplicas();
+        if (preferReplicas != null && !preferReplicas.isBlank()) {
+            builder.preferReplicas(preferReplicas);
+        } else {
+            lettuce.getReadFrom().ifPresent(builder::preferReplicas);
+        }
         KeyEventSetting keyEventSetting = new KeyEventSetting();
         builder.listener(keyEventSetting);
         beans.getBeanProvider(LockstepListener.class).orderedStream().forEach(builder::listener);
         customizers().forEach(customizer -> customizer.customize(builder));
+        // Redisson repeats a write that is refused with NOREPLICAS, so the factory that replaces it does too.
         Duration noReplicasWait =
                 name.equals(RedissonConfiguration.BEAN) ? RedissonConfiguration.retryTime(beans) : Duration.ZERO;
         return new LockstepConnectionFactory(
                 new FactoryClient(builder, deployment, views, keyEventSetting, original, noReplicasWait));
     }
 
-    /** Divides the web server's threads among the factories that lack a primary now. */
+    /** How many of the web server's threads one factory may keep waiting. They are divided among the factories that lack a primary now. */
     private int shareOf(int threads) {
         long waiting =
                 clients.stream().filter(client -> client.problem() != null).count();
@@ -179,7 +185,7 @@ public final class FactoryReplacer
     private final class EarlyPostProcessor
             implements InstantiationAwareBeanPostProcessor, DestructionAwareBeanPostProcessor {
 
-        /** A bean that is returned here is not initialized or destroyed a second time. */
+        /** If Redisson's factory cannot be replaced, it stands in for the replacement. Spring does not initialize or destroy it twice. */
         @Override
         public @Nullable Object postProcessBeforeInstantiation(Class<?> type, String name) {
             return name.equals(RedissonConfiguration.BEAN) ? RedissonConfiguration.fallback(beans, environment) : null;

@@ -26,9 +26,6 @@ public final class IgnoredSettings {
 
     private static final String PREFIX = "spring.data.redis.";
     private static final String TIMEOUT_PROPERTY = PREFIX + "timeout";
-    private static final String FAIL_FAST_ADVICE =
-            "To make specific calls fail fast, set a timeout for their key prefix, as in"
-                    + " lockstep.key-timeout.[request_rate_limiter]=300ms";
     private static final List<String> CONNECTION_PROPERTIES = List.of(
             "lettuce.pool.max-idle",
             "lettuce.pool.min-idle",
@@ -109,9 +106,10 @@ public final class IgnoredSettings {
                 client.getClientOptions().map(IgnoredSettings::failFastOptions).orElse(List.of());
         if (!options.isEmpty()) {
             log.warn(
-                    "Calls wait out a failover. Lockstep ignores the Lettuce options that would make them fail sooner: {}. {}",
-                    String.join(", ", options),
-                    FAIL_FAST_ADVICE);
+                    "Calls wait out a failover. Lockstep ignores the Lettuce options that would make them fail sooner:"
+                            + " {}. To make specific calls fail fast, set a timeout for their key prefix, as in"
+                            + " lockstep.key-timeout.[request_rate_limiter]=300ms",
+                    String.join(", ", options));
         }
     }
 

@@ -24,8 +24,9 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
 import org.springframework.util.ClassUtils;
 
 /**
- * Adds a primary connection factory for Redisson's servers. Redisson's beans stay as they are, so the order of auto-configurations does
- * not matter, and its factory can still be injected by its class.
+ * Moves an application that uses Redisson's connection factory to Lockstep, by adding a {@code @Primary} Lettuce factory for the same
+ * servers. Redisson's beans stay as they are, so the order of auto-configurations does not matter, and its factory can still be injected by
+ * its class. The static methods tell {@code FactoryReplacer} and the startup report whether the replacement applies.
  */
 @Configuration(proxyBeanMethods = false)
 public class RedissonConfiguration {
@@ -54,8 +55,8 @@ public class RedissonConfiguration {
     }
 
     /**
-     * Redisson's factory, if it must stand in for {@link #BEAN}; else null. Whether its settings can be copied is known only when its client
-     * exists, and so after that bean was defined. The start fails for that only if the application has set the property itself.
+     * Returns Redisson's factory as a stand-in for {@link #BEAN} if its settings cannot be copied; else null. That is not known in time for
+     * the bean's condition, since it needs Redisson's client. If the application has set the property, this is null, so the start fails.
      */
     public static @Nullable RedisConnectionFactory fallback(ListableBeanFactory beans, Environment environment) {
         return findRedisson(beans)
@@ -71,7 +72,7 @@ public class RedissonConfiguration {
     /** Null if the settings of Redisson's factory can be copied. */
     public static @Nullable String whyNotReplaceable(RedisConnectionFactory redisson) {
         try {
-            new RedissonSettings(redisson).toLettuce(null);
+            new RedissonSettings(redisson).toLettuce(/* resources= */ null);
             return null;
         } catch (RuntimeException e) {
             return String.valueOf(e.getMessage());

@@ -40,6 +40,7 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
  */
 final class RedissonSettings {
 
+    /** {@code redis[s]://[[USER:]PASSWORD@]HOST:PORT}, or the same with {@code valkey}. An IPv6 host may be in brackets. */
     private static final Pattern ADDRESS = Pattern.compile(
             "(?:redis|valkey)(?<tls>s)?://(?:(?:(?<user>[^:]*):)?(?<password>.*)@)?\\[?(?<host>[^/\\]]+)]?:(?<port>\\d+)(?:[/?].*)?");
 
@@ -65,24 +66,13 @@ final class RedissonSettings {
     /** @throws IllegalStateException if Redisson has a setting without which Lockstep would connect differently */
     LettuceConnectionFactory toLettuce(@Nullable ClientResources resources) {
         for (String hook : List.of("NatMapper", "CommandMapper", "CredentialsResolver")) {
+            String redissonsDefault = "org\\.redisson\\..*\\.Default" + hook;
             if (values("get" + hook)
-                    .anyMatch(value -> !value.getClass().getName().matches("org\\.redisson\\..*\\.Default" + hook))) {
+                    .anyMatch(value -> !value.getClass().getName().matches(redissonsDefault))) {
                 throw unsupported(hook);
             }
         }
-        List<Matcher> addresses = Stream.of(
-                        "getAddress",
-                        "getMasterAddress",
-                        "getSlaveAddresses",
-                        "getSentinelAddresses",
-                        "getNodeAddresses")
-                .flatMap(this::values)
-                .<Object>flatMap(value -> value instanceof Collection<?> several ? several.stream() : Stream.of(value))
-                .map(address -> ADDRESS.matcher(address.toString()))
-                .toList();
-        if (addresses.isEmpty() || !addresses.stream().allMatch(Matcher::matches)) {
-            throw unsupported("address, which does not have the form redis://HOST:PORT");
-        }
+        List<Matcher> addresses = addresses();
         Matcher first = addresses.get(0);
         RedisConfiguration redis = topology(addresses.stream()
                 .map(address -> new NodeAddress(address.group("host"), Integer.parseInt(address.group("port"))))
@@ -112,6 +102,24 @@ final class RedissonSettings {
                         ? LazyClusterFactory.forCluster(options.build())
                         : options.build());
         return new LettuceConnectionFactory(redis, client.build());
+    }
+
+    /** The addresses of whichever mode is configured, as matches of {@link #ADDRESS}. Never empty. */
+    private List<Matcher> addresses() {
+        List<Matcher> addresses = Stream.of(
+                        "getAddress",
+                        "getMasterAddress",
+                        "getSlaveAddresses",
+                        "getSentinelAddresses",
+                        "getNodeAddresses")
+                .flatMap(this::values)
+                .<Object>flatMap(value -> value instanceof Collection<?> several ? several.stream() : Stream.of(value))
+                .map(address -> ADDRESS.matcher(address.toString()))
+                .toList();
+        if (addresses.isEmpty() || !addresses.stream().allMatch(Matcher::matches)) {
+            throw unsupported("address, which does not have the form redis://HOST:PORT");
+        }
+        return addresses;
     }
 
     /** About as long as Redisson retries a call. */
@@ -193,7 +201,7 @@ final class RedissonSettings {
         return values(getter).findFirst().map(type::cast);
     }
 
-    /** Redisson 4 has many settings at both levels, and prefers the top one. */
+    /** The getter's results on the top-level config and on that of the servers. Redisson 4 has many at both, and prefers the first. */
     private Stream<Object> values(String getter) {
         return Stream.of(config, serversConfig).flatMap(level -> invokeGetter(level, getter).stream());
     }
