@@ -266,6 +266,7 @@ class SwitchoverAdviceIT {
                     "the watcher sees it",
                     () -> Electorate.of(watched.watcher.sentinels())
                             .count()
+                            .toString()
                             .equals("only 3 of 7 sentinels are reachable"));
             assertThat(refusal(watched.servers.uri())).contains(words);
         }
