@@ -19,7 +19,7 @@ public final class AllowedLosses {
     private final Consumer<String> warnings;
     private final Set<Loss> unwarned = EnumSet.noneOf(Loss.class);
 
-    /** @param warnings receives each warning once, but those about RESTORE payloads every time */
+    /** @param warnings is told of each kind of loss once; only {@link #convertPayload} repeats its warnings for each payload */
     public AllowedLosses(Set<Loss> allowed, Consumer<String> warnings) {
         this.allowed = Set.copyOf(allowed);
         this.warnings = warnings;

@@ -14,7 +14,7 @@ import static dev.lockstep.format.internal.command.Resp.ascii;
  */
 public final class CanonicalForm {
 
-    /** Where the options begin in {@code RESTORE key ttl payload [options]}. */
+    /** The index of the first option in {@code RESTORE key ttl payload [options]}. */
     private static final int RESTORE_OPTIONS = 4;
 
     private CanonicalForm() {}
@@ -52,15 +52,15 @@ public final class CanonicalForm {
             case HEXPIREAT -> fieldsExpireAt(args, secondsToMillis(args, 2));
             case HPEXPIREAT -> ElementCommandNormalizer.normalizeExpire(args, "FIELDS");
             case SPEXPIREAT -> ElementCommandNormalizer.normalizeExpire(args, "MEMBERS");
-            case SADDEX -> ElementCommandNormalizer.normalizeSet(args, "MEMBERS", 1, nowMillis);
-            case BITROAROP -> withName("BITOP", args);
+            case SADDEX -> ElementCommandNormalizer.normalizeSet(args, "MEMBERS", /* argsPerElement= */ 1, nowMillis);
+            case BITROAROP -> withName("BITOP", args); // the same operation; clients may not send BITROAROP
             case HGETDEL ->
                 new CommandBuilder("HDEL")
                         .add(args, 1)
                         .addRemaining(args, args.indexOfKeyword(2, "FIELDS") + 2)
                         .build();
             case HGETEX -> hgetex(args, nowMillis);
-            case HSETEX -> ElementCommandNormalizer.normalizeSet(args, "FIELDS", 2, nowMillis);
+            case HSETEX -> ElementCommandNormalizer.normalizeSet(args, "FIELDS", /* argsPerElement= */ 2, nowMillis);
             case XADD -> xadd(args);
             case XTRIM -> withoutLimit(args);
             // With REPLACE, the same command from several source shards is not an error.
@@ -70,7 +70,6 @@ public final class CanonicalForm {
         };
     }
 
-    /** Whether a command sets a relative expiry time. */
     public static boolean hasRelativeExpiry(ReplicatedCommand command, RespCommand args) {
         return switch (command) {
             case SETEX, PSETEX, EXPIRE, PEXPIRE, HEXPIRE, HPEXPIRE -> true;
@@ -122,7 +121,7 @@ public final class CanonicalForm {
         if (args.argCount() == 3
                 || (args.argCount() == 5 && args.argEquals(3, "PXAT"))
                 || (args.argCount() == 4 && args.argEquals(3, "KEEPTTL"))) {
-            return args;
+            return args; // canonical already
         }
         CommandBuilder builder = new CommandBuilder("SET").add(args, 1).add(args, 2);
         for (int i = 3; i < args.argCount(); i++) {
@@ -135,7 +134,7 @@ public final class CanonicalForm {
                     || args.argEquals(i, "IFNE")
                     || args.argEquals(i, "IFDEQ")
                     || args.argEquals(i, "IFDNE")) {
-                i++;
+                i++; // drops the condition's operand too
             } else if (!args.argEquals(i, "NX") && !args.argEquals(i, "XX") && !args.argEquals(i, "GET")) {
                 throw unknownOption(i);
             }

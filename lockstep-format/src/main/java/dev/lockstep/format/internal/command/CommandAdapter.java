@@ -5,14 +5,13 @@ import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.format.internal.rdb.Loss;
 import dev.lockstep.format.internal.rdb.RdbFormat;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Adapts replicated commands to the target's server version. For example, HSETEX becomes HSET for a target without hash field expiry. A
  * command is refused if the target would lose data that the user has not allowed to be dropped. Confined to one thread.
  *
- * <p>The result is a {@code CommandEffect}, which describes what to send to the target. Commands that need no adaptation go to
- * {@code EffectDecision}, which classifies them by the slots of their keys.
+ * <p>The result is a {@code CommandEffect}, which describes what to send to the target. For most commands that is the standard effect,
+ * which {@code EffectDecision} derives from the slots of their keys.
  */
 public final class CommandAdapter {
     /* A hash field or set member whose expiry time is dropped is still removed from the target, because the source replicates an HDEL or
@@ -53,15 +52,15 @@ public final class CommandAdapter {
     public CommandEffect effectOf(RespCommand args, int database, long executedAtMillis) {
         ReplicatedCommand command = ReplicatedCommand.of(args);
         try {
-            CommandEffect adapted =
-                    command == null ? null : new Adaptation(command, args, database, executedAtMillis).effect();
-            return adapted != null ? adapted : EffectDecision.of(args, database, target, executedAtMillis);
+            return command == null
+                    ? EffectDecision.of(args, database, target, executedAtMillis)
+                    : new Adaptation(command, args, database, executedAtMillis).effect();
         } catch (IndexOutOfBoundsException | IllegalArgumentException | ArithmeticException e) {
             return EffectDecision.malformed(args, e);
         }
     }
 
-    /** Adapts one command. Its methods return null if no adaptation is needed. */
+    /** The adaptation of one known command. */
     private final class Adaptation {
         private final ReplicatedCommand command;
         private final RespCommand args;
@@ -75,34 +74,33 @@ public final class CommandAdapter {
             this.executedAtMillis = executedAtMillis;
         }
 
-        @Nullable
         CommandEffect effect() {
             return switch (command) {
                 case HEXPIRE, HEXPIREAT, HPEXPIRE, HPEXPIREAT, HPERSIST, HGETEX, HSETEX ->
-                    target.supports(ReplicatedCommand.HPEXPIREAT) ? null : withoutFieldExpiry();
-                case SADDEX, SPEXPIREAT, SPERSIST -> target.supports(command) ? null : withoutMemberExpiry();
+                    target.supports(ReplicatedCommand.HPEXPIREAT) ? unchanged() : withoutFieldExpiry();
+                case SADDEX, SPEXPIREAT, SPERSIST -> target.supports(command) ? unchanged() : withoutMemberExpiry();
                 case XADD -> xadd();
                 case XTRIM -> standardEffect(withoutKeepref(args));
                 // XCFGSET only sets limits for IDMP (the deduplication of stream entries), and holds no IDs.
                 // Converting a RESTORE payload also drops these limits silently.
-                case XCFGSET -> target.supports(command) ? null : NO_OP;
-                case XIDMPRECORD -> target.supports(command) ? null : ifLossAllowed(Loss.DUPLICATE_IDS, NO_OP);
-                // XNACK releases pending stream entries. The key is copied again, so that these entries are converted
-                // as in a full copy.
-                case XNACK -> target.supports(command) ? null : ifLossAllowed(Loss.RELEASED_ENTRIES, recopyKey());
+                case XCFGSET -> target.supports(command) ? unchanged() : NO_OP;
+                case XIDMPRECORD -> target.supports(command) ? unchanged() : ifLossAllowed(Loss.DUPLICATE_IDS, NO_OP);
+                // XNACK releases pending stream entries. Copying the key again converts them as a full copy would.
+                case XNACK ->
+                    target.supports(command) ? unchanged() : ifLossAllowed(Loss.RELEASED_ENTRIES, recopyKey());
                 case XSETID, XGROUP_CREATE, XGROUP_SETID ->
-                    isTargetBeforeRedis7() ? standardEffect(StreamCommandOptions.withoutCounters(command, args)) : null;
+                    standardEffect(isTargetBeforeRedis7() ? StreamCommandOptions.withoutCounters(command, args) : args);
                 case ARSET, ARMSET, ARINSERT, ARRING, ARDEL, ARDELRANGE, ARSEEK -> refusedIfTypeUnknown("an array");
                 case PHSET, PHMSET, PHDEL, PHDELPREFIX, PHPATHDEL -> refusedIfTypeUnknown("a path hash");
                 case VADD, VREM, VSETATTR -> refusedIfTypeUnknown("a vector set");
                 // Servers do not accept these two from clients. If the target has the native bitmap type, only RESTORE
                 // can create it, so the key is copied again. Otherwise a plain string holds the same bits.
                 case BITCONVERT -> format.supports(FIRST_FORMAT_WITH_BITMAPS) ? recopyKey() : NO_OP;
-                case BITROAROP -> format.supports(FIRST_FORMAT_WITH_BITMAPS) ? recopyKey() : null;
-                case BLESS -> target.supports(command) ? null : skipBless();
+                case BITROAROP -> format.supports(FIRST_FORMAT_WITH_BITMAPS) ? recopyKey() : unchanged();
+                case BLESS -> target.supports(command) ? unchanged() : skipBless();
                 case FUNCTION_LOAD, FUNCTION_RESTORE, FUNCTION_DELETE, FUNCTION_FLUSH ->
-                    isTargetBeforeRedis7() ? withoutLibraries() : null;
-                default -> null;
+                    isTargetBeforeRedis7() ? withoutLibraries() : unchanged();
+                default -> unchanged();
             };
         }
 
@@ -130,8 +128,8 @@ public final class CommandAdapter {
                     .add(canonical, 1)
                     .addRemaining(canonical, elementsStart)
                     .build();
-            // The type determines the expected reply. It stays SADDEX, which accepts any reply. SADD would be
-            // expected to add a member, but the source may have changed only an expiry time.
+            // The type decides which reply the target must give. For SADD that is a count above 0, but a SADDEX may
+            // have changed only an expiry time. So the type stays SADDEX, which accepts any reply.
             ReplicatedCommand type = command == ReplicatedCommand.SADDEX ? command : ReplicatedCommand.HSET;
             CommandEffect effect = new CommandEffect.SingleSlot(new SlotCommand(type, older, target.slot(older, 1)));
             return hasExpiry ? ifLossAllowed(loss, effect) : effect;
@@ -173,9 +171,9 @@ public final class CommandAdapter {
             return StreamCommandOptions.withoutOption(trimming, "KEEPREF");
         }
 
-        private @Nullable CommandEffect refusedIfTypeUnknown(String type) {
+        private CommandEffect refusedIfTypeUnknown(String type) {
             return target.supports(command)
-                    ? null
+                    ? unchanged()
                     : CommandEffect.Refused.untilRestart("the source ran " + command.commandName() + " on the "
                             + key() + ", which is " + type + ", but the target does not support that type. Restart"
                             + " with an --exclude pattern that matches the key");
@@ -218,6 +216,10 @@ public final class CommandAdapter {
                     args,
                     command.commandName() + " cannot be rewritten in a form that the target supports. Use --exclude"
                             + " to skip the key that it writes");
+        }
+
+        private CommandEffect unchanged() {
+            return standardEffect(args);
         }
 
         private CommandEffect standardEffect(RespCommand adapted) {

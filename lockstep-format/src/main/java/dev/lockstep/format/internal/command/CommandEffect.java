@@ -27,14 +27,16 @@ public sealed interface CommandEffect {
         }
     }
 
+    /** A replicated command, and the target's slots that it touches. */
     record KeyedCommand(RespCommand args, Set<Integer> slots) {}
 
+    /** The usual case: one command whose keys are all in one slot. */
     record SingleSlot(SlotCommand command) implements CommandEffect {}
 
     /** Commands on one slot each, in order. Commands on different slots are independent. */
     record Split(List<SlotCommand> commands) implements CommandEffect {}
 
-    /** The value and the expiry of {@link #from} go to {@link #to}, in another slot, and replace what is there. */
+    /** A RENAME, or a COPY if it {@code keepsSource}: the value and expiry of {@code from} replace those of {@code to}, in another slot. */
     record Relocation(SlotKey from, SlotKey to, boolean keepsSource) implements CrossSlot {
 
         @Override
@@ -43,7 +45,7 @@ public sealed interface CommandEffect {
         }
     }
 
-    /** One element goes from a list or set to another, in another slot. */
+    /** An SMOVE, LMOVE or RPOPLPUSH between two slots. It is applied in steps: peek at the element, add it, and then remove it. */
     record Transfer(RespCommand args, int fromSlot, int toSlot) implements CrossSlot {
 
         public Transfer {
@@ -80,7 +82,6 @@ public sealed interface CommandEffect {
             return RespCommand.of(ascii(pushesLeft() ? "LPUSH" : "RPUSH"), args.bytes(2), element);
         }
 
-        /** The command that removes the element from its origin. */
         public RespCommand removeCommand() {
             return isSet()
                     ? RespCommand.of(ascii("SREM"), args.bytes(1), args.bytes(3))
@@ -153,10 +154,8 @@ public sealed interface CommandEffect {
     record NoOp() implements CommandEffect {}
 
     /**
-     * A command that sync or the target does not know. Its keys must be read again at the source.
-     *
-     * @param reason why the copy stops before the command if its keys are unknown too
-     * @param syncAdvice as for {@link Refused}; may be empty
+     * A command that sync or the target does not know. Its keys are copied again from the source instead; if the source cannot name them,
+     * the copy stops, with a reason and an advice as for {@link Refused}. The advice may be empty.
      */
     record Unknown(RespCommand args, String reason, String syncAdvice) implements CommandEffect {
         public Unknown(RespCommand args, String reason) {
@@ -167,8 +166,8 @@ public sealed interface CommandEffect {
     /**
      * A command that cannot be applied, so the copy stops before it.
      *
-     * @param reason the command's name, the problem and the remedy, without any argument; a load of files shows it too
-     * @param syncAdvice what only applies to a copy from a running source
+     * @param reason the command's name, the problem and the remedy, without the command's arguments
+     * @param syncAdvice a further sentence, which is shown for a running source, but not for a load of files
      */
     record Refused(String reason, String syncAdvice) implements CommandEffect {
         public Refused(String reason) {
@@ -181,6 +180,7 @@ public sealed interface CommandEffect {
         }
     }
 
+    /** The key at this argument index of a command, and its slot in the target. */
     record SlotKey(RespCommand args, int index, int slot) {
 
         public byte[] bytes() {

@@ -25,7 +25,7 @@ public final class CommandFilter {
         }
     }
 
-    /** @param mayExistAlready whether the added element may exist already, as it may for the original command */
+    /** @param mayExistAlready whether the target may reply that it added nothing, as to the SADD that replaces an SMOVE */
     public record Send(RespCommand args, boolean mayExistAlready) implements Result {
         Send(RespCommand args) {
             this(args, false);
@@ -49,7 +49,7 @@ public final class CommandFilter {
         if (command == null && !selection.hasDatabase(database)) {
             return DROPPED;
         }
-        // A later step refuses the commands that should never be in a stream, such as SPOP.
+        // replicatedAs() marks a command that should never be in a stream, such as SPOP. EffectDecision refuses it.
         if (selection.isAll() || command == null || command.replicatedAs() != null) {
             return new Send(args);
         }
@@ -85,7 +85,10 @@ public final class CommandFilter {
             case DUPLICATED -> {
                 int destinationDatabase = EffectDecision.writtenDatabaseOf(command, args, database);
                 boolean destinationSelected = selection.selects(destinationDatabase, args, keyIndexes[1]);
-                yield filterTwoKeys(command, args, isSelected.test(keyIndexes[0]), destinationSelected, DROPPED, null);
+                if (!destinationSelected) {
+                    yield DROPPED;
+                }
+                yield isSelected.test(keyIndexes[0]) ? new Send(args) : refuseMissingInput(command, args);
             }
             case TRANSFERRED ->
                 filterTransfer(command, args, isSelected.test(keyIndexes[0]), isSelected.test(keyIndexes[1]));
@@ -93,45 +96,24 @@ public final class CommandFilter {
         };
     }
 
-    /**
-     * Filters a command that moves data from one key to another, either of which may be excluded.
-     *
-     * @param ifOnlyOrigin the result if only the origin is selected
-     * @param ifOnlyDestination the result if only the destination is selected; null to refuse the command in that case
-     */
-    private static Result filterTwoKeys(
-            ReplicatedCommand command,
-            RespCommand args,
-            boolean originSelected,
-            boolean destinationSelected,
-            Result ifOnlyOrigin,
-            @Nullable Result ifOnlyDestination) {
-        if (originSelected == destinationSelected) {
-            return originSelected ? new Send(args) : DROPPED;
-        }
-        if (originSelected) {
-            return ifOnlyOrigin;
-        }
-        return ifOnlyDestination != null ? ifOnlyDestination : refuseMissingInput(command, args);
-    }
-
     private static Result filterTransfer(
             ReplicatedCommand command, RespCommand args, boolean originSelected, boolean destinationSelected) {
+        Result ifBothAlike = originSelected ? new Send(args) : DROPPED;
         if (command.movesSeveralElements()) {
-            Result recopy = new Recopy(args);
-            return filterTwoKeys(command, args, originSelected, destinationSelected, recopy, recopy);
+            return originSelected == destinationSelected ? ifBothAlike : new Recopy(args);
         }
-        // Used only to build the add and remove commands, so the slots do not matter. The element is null for a list,
-        // whose command does not name it.
-        CommandEffect.Transfer transfer = new CommandEffect.Transfer(args, 0, 0);
-        byte[] element = transfer.element();
-        return filterTwoKeys(
-                command,
-                args,
-                originSelected,
-                destinationSelected,
-                new Send(transfer.removeCommand()),
-                element == null ? null : new Send(transfer.addCommand(element), /* mayExistAlready= */ true));
+        // The transfer only checks the arguments and builds the add and remove commands, so the slots do not matter.
+        CommandEffect.Transfer transfer = new CommandEffect.Transfer(args, /* fromSlot= */ 0, /* toSlot= */ 0);
+        if (originSelected == destinationSelected) {
+            return ifBothAlike;
+        }
+        if (originSelected) {
+            return new Send(transfer.removeCommand());
+        }
+        byte[] element = transfer.element(); // an SMOVE names its element, but a list's command does not
+        return element == null
+                ? refuseMissingInput(command, args)
+                : new Send(transfer.addCommand(element), /* mayExistAlready= */ true);
     }
 
     private static Result filterMove(RespCommand args, int database, KeySelection selection) {
@@ -143,8 +125,10 @@ public final class CommandFilter {
     /** A RENAME or MOVE to a key that is not selected only deletes its origin, which is the first argument. */
     private static Result filterRelocation(
             ReplicatedCommand command, RespCommand args, boolean originSelected, boolean destinationSelected) {
-        Result deletion = new Send(RespCommand.of(ascii("DEL"), args.bytes(1)));
-        return filterTwoKeys(command, args, originSelected, destinationSelected, deletion, null);
+        if (destinationSelected) {
+            return originSelected ? new Send(args) : refuseMissingInput(command, args);
+        }
+        return originSelected ? new Send(RespCommand.of(ascii("DEL"), args.bytes(1))) : DROPPED;
     }
 
     private static Result filterAllOrNone(
@@ -205,11 +189,11 @@ public final class CommandFilter {
     private static Result filterSwapDb(RespCommand args, KeySelection selection) {
         int first = Math.toIntExact(args.number(1));
         int second = Math.toIntExact(args.number(2));
-        boolean whole = selection.hasWholeDatabases();
         if (!selection.hasDatabase(first) && !selection.hasDatabase(second)) {
             return DROPPED;
         }
-        if (first == second || (whole && selection.hasDatabase(first) && selection.hasDatabase(second))) {
+        if (first == second
+                || (selection.hasWholeDatabases() && selection.hasDatabase(first) && selection.hasDatabase(second))) {
             return new Send(args);
         }
         return new Refused("SWAPDB swaps databases " + first + " and " + second

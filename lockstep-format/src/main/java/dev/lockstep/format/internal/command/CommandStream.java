@@ -17,7 +17,10 @@ import org.jspecify.annotations.Nullable;
 public final class CommandStream implements UnitSource {
     /* The parser keeps its state, so a unit that arrives in many pieces is not parsed from the start each time. The buffer holds one whole
      * unit, plus whatever was read with it. So a value of 512 MB is on the heap, and twice while the unit is copied out. The buffer grows
-     * as bytes arrive, never because of an announced length.
+     * as bytes arrive, never because of an announced length. Its layout is:
+     *
+     *     taken | control commands | the unit's parsed commands | not yet parsed | free
+     *           unitStart          commandsStart                readIndex        writeIndex
      *
      * Control commands (PING, SELECT, REPLCONF GETACK) and line feeds count as part of the next unit. If nothing follows them yet, they
      * form an empty unit, so that the offset of an idle stream advances too. */
@@ -29,8 +32,9 @@ public final class CommandStream implements UnitSource {
     private static final int MAX_UNIT_BYTES = Integer.MAX_VALUE - 64;
     private static final int MAX_ANNOTATION_BYTES = 1024;
     private static final int NO_BULK = -1;
+    private static final long INCOMPLETE = -1;
 
-    /** Says whether the buffer may grow. */
+    /** Says whether the buffer may grow, and may wait for memory. */
     public interface GrowthLimit {
         /** @param bytes by how much the buffer would then exceed its first size */
         boolean allows(int bytes, long waitNanos) throws InterruptedException;
@@ -49,17 +53,16 @@ public final class CommandStream implements UnitSource {
     private int readIndex;
     private int database;
 
-    // The current unit, and its positions in the buffer.
     private int unitStart;
+    private int commandsStart;
+    private boolean inTransaction;
+
+    // The command that is being parsed. bulkLength is set between an argument's header and its bytes.
     private int argsRemaining;
     private int bulkLength = NO_BULK;
-    /** Start and length of each argument of the current command, in pairs. */
-    private int[] argBounds = new int[16];
-
     private int boundCount;
-    private boolean inTransaction;
-    /** Where the current unit's commands begin, after any leading control commands. */
-    private int commandsStart;
+    /** Start and length of each parsed argument, in pairs. The first {@code boundCount} entries are in use. */
+    private int[] argBounds = new int[16];
 
     /** The argument bounds of each complete command in the current unit. */
     private final List<int[]> commands = new ArrayList<>();
@@ -143,17 +146,13 @@ public final class CommandStream implements UnitSource {
             if (parseUnit()) {
                 return takeUnit();
             }
-            // More bytes are needed. If the current unit fills the whole buffer, the buffer must be allowed to grow
-            // first.
-            if (writeIndex == buffer.length
-                    && unitStart == 0
-                    && !growthLimit.allows(doubledCapacity() - INITIAL_BUFFER_BYTES, waitNanos)) {
+            boolean unitFillsBuffer = unitStart == 0 && writeIndex == buffer.length;
+            if (unitFillsBuffer && !growthLimit.allows(doubledCapacity() - INITIAL_BUFFER_BYTES, waitNanos)) {
                 return null;
             }
             ensureWritable();
             ByteBuffer free = ByteBuffer.wrap(buffer, writeIndex, buffer.length - writeIndex);
-            // If only control commands are pending, do not wait: return them as an empty unit unless more data is
-            // available.
+            // Control commands alone are not worth a wait. If nothing follows at once, they become an empty unit.
             boolean controlsOnly = commandsStart == writeIndex && unitStart < writeIndex;
             int read = source.read(bufferOffset + writeIndex, free, controlsOnly ? 0 : waitNanos);
             writeIndex += read;
@@ -167,60 +166,32 @@ public final class CommandStream implements UnitSource {
     private boolean parseUnit() {
         while (readIndex < writeIndex) {
             int before = readIndex;
-            if (advance()) {
+            if (parseStep()) {
                 return true;
             }
             if (readIndex == before) {
-                break;
+                break; // the next step's bytes have arrived only in part
             }
         }
         return false;
     }
 
-    /** Parses one step if its bytes have arrived; true if that completes a unit. */
-    private boolean advance() {
+    /** Parses one header, argument or skipped line, if all its bytes have arrived. Returns true if that completes a unit. */
+    private boolean parseStep() {
         if (bulkLength != NO_BULK) {
             return parseBulk();
         }
         byte first = buffer[readIndex];
         if (argsRemaining > 0) {
-            if (first != '$') {
-                throw malformed(readIndex, describeByte(first), "'$' and a bulk length");
-            }
-            long length = parseHeader();
-            if (length >= 0) {
-                if (length > maxBulkBytes) {
-                    throw malformed(
-                            readIndex,
-                            "an argument of " + length + " bytes",
-                            "at most " + maxBulkBytes + " (proto-max-bulk-len)");
-                }
-                bulkLength = (int) length;
-            }
-            return false;
-        }
-        if (first == '*') {
-            int index = readIndex;
-            long argCount = parseHeader();
-            if (argCount == 0 || argCount > Integer.MAX_VALUE / 8) {
-                throw malformed(index, "a command with " + argCount + " arguments", "at least one");
-            }
-            if (argCount > 0) {
-                argsRemaining = (int) argCount;
-                boundCount = 0;
-            }
-            return false;
-        }
-        if (first == '\n' && !inTransaction) {
+            parseArgumentHeader(first);
+        } else if (first == '*') {
+            parseCommandHeader();
+        } else if (first == '\n' && !inTransaction) {
             readIndex++;
             commandsStart = readIndex;
-            return false;
-        }
-        if (first == '#' && allowsAnnotations) {
+        } else if (first == '#' && allowsAnnotations) {
             skipAnnotation();
-            return false;
-        }
-        if (first == '-' && !allowsAnnotations) {
+        } else if (first == '-' && !allowsAnnotations) {
             throw new StreamStopsException(
                     "The replication stream contains an error reply at offset " + (bufferOffset + readIndex)
                             + "; expected a command. Some managed services reject external replicas this way. Start a new full"
@@ -228,8 +199,36 @@ public final class CommandStream implements UnitSource {
                             + " restart with --way key-by-key --existing replace",
                     bufferOffset + readIndex,
                     "an error reply; expected a command");
+        } else {
+            throw malformed(readIndex, describeByte(first), "'*' and an argument count");
         }
-        throw malformed(readIndex, describeByte(first), "'*' and an argument count");
+        return false;
+    }
+
+    private void parseCommandHeader() {
+        int index = readIndex;
+        long argCount = parseHeader();
+        if (argCount == 0 || argCount > Integer.MAX_VALUE / 8) {
+            throw malformed(index, "a command with " + argCount + " arguments", "at least one");
+        }
+        if (argCount != INCOMPLETE) {
+            argsRemaining = (int) argCount;
+            boundCount = 0;
+        }
+    }
+
+    private void parseArgumentHeader(byte first) {
+        if (first != '$') {
+            throw malformed(readIndex, describeByte(first), "'$' and a bulk length");
+        }
+        long length = parseHeader();
+        if (length != INCOMPLETE) {
+            if (length > maxBulkBytes) {
+                String limit = "at most " + maxBulkBytes + " (proto-max-bulk-len)";
+                throw malformed(readIndex, "an argument of " + length + " bytes", limit);
+            }
+            bulkLength = (int) length;
+        }
     }
 
     /** Skips a line such as {@code #TS:1700000000}, once all of it has arrived. */
@@ -268,7 +267,7 @@ public final class CommandStream implements UnitSource {
         return --argsRemaining == 0 && onCommandComplete();
     }
 
-    /** Consumes the current header and returns its number; -1 if it is incomplete. */
+    /** Consumes a line such as {@code *3} or {@code $5}, and returns its number; {@link #INCOMPLETE} if it has not arrived in full. */
     private long parseHeader() {
         int end = readIndex + 1;
         long number = 0;
@@ -279,7 +278,7 @@ public final class CommandStream implements UnitSource {
             number = 10 * number + (buffer[end++] - '0');
         }
         if (end == writeIndex || (end + 1 == writeIndex && buffer[end] == '\r')) {
-            return -1;
+            return INCOMPLETE;
         }
         if (end == readIndex + 1 || buffer[end] != '\r' || buffer[end + 1] != '\n') {
             throw malformed(end, describeByte(buffer[end]), "a number followed by CRLF");
@@ -361,6 +360,7 @@ public final class CommandStream implements UnitSource {
         RespCommand[] parsed = new RespCommand[commands.size()];
         for (int i = 0; i < parsed.length; i++) {
             int[] bounds = shiftStarts(commands.get(i), commands.get(i).length, commandsStart);
+            // The data of a single command are exactly its RESP form, so it can be forwarded without encoding.
             parsed[i] = inTransaction ? new RespCommand(data, bounds) : RespCommand.ofEncoded(data, bounds);
             if (lastType != null && parsed[i].argEquals(0, lastType.commandName())) {
                 parsed[i].cachedType = lastType;
@@ -404,7 +404,7 @@ public final class CommandStream implements UnitSource {
         return (int) Math.min(2L * buffer.length, MAX_UNIT_BYTES);
     }
 
-    /** Makes room to read into, by dropping the consumed bytes or else by a larger buffer. */
+    /** Makes room to read into. If the buffer is full or has no pending bytes, it drops the taken units, and grows or shrinks. */
     private void ensureWritable() {
         if (writeIndex < buffer.length && unitStart < writeIndex) {
             return;

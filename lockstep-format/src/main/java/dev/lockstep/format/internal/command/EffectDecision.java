@@ -90,15 +90,16 @@ public final class EffectDecision {
             case PING, REPLCONF, OPINFO, SCRIPT_LOAD, SCRIPT_FLUSH, CLUSTER_SETSLOT, PUBLISH, SPUBLISH ->
                 new CommandEffect.NoOp();
             case SELECT, MULTI, EXEC -> new CommandEffect.Framing(args);
-            case FLUSHALL -> new CommandEffect.Flush(args, true);
-            case FLUSHDB -> new CommandEffect.Flush(args, false);
+            case FLUSHALL -> new CommandEffect.Flush(args, /* allDatabases= */ true);
+            case FLUSHDB -> new CommandEffect.Flush(args, /* allDatabases= */ false);
             case SFLUSH, TRIMSLOTS -> new CommandEffect.FlushSlots(slotRanges(args));
             case CLUSTER_FLUSHSLOT -> new CommandEffect.FlushSlots(List.of(slotRange(args.number(2), args.number(2))));
             case CLUSTER_SYNCSLOTS -> new CommandEffect.SlotEvent(args);
             case SWAPDB -> swapEffect(args, target);
             case FUNCTION_LOAD, FUNCTION_RESTORE, FUNCTION_FLUSH ->
-                new CommandEffect.Functions(CanonicalForm.of(command, args, database, executedAtMillis), false);
-            case FUNCTION_DELETE -> new CommandEffect.Functions(args, true);
+                new CommandEffect.Functions(
+                        CanonicalForm.of(command, args, database, executedAtMillis), /* mayFail= */ false);
+            case FUNCTION_DELETE -> new CommandEffect.Functions(args, /* mayFail= */ true);
             default ->
                 keyCommandEffect(command, args, target, CanonicalForm.of(command, args, database, executedAtMillis));
         };
@@ -118,9 +119,8 @@ public final class EffectDecision {
     /** The slots of {@code SFLUSH first last …} or {@code TRIMSLOTS RANGES count first last …}. */
     public static List<SlotRange> slotRanges(RespCommand args) {
         List<SlotRange> ranges = new ArrayList<>();
-        for (int i = args.argEquals(0, "TRIMSLOTS") ? 3 : 1;
-                i < args.argCount() && !args.argEquals(i, "ASYNC") && !args.argEquals(i, "SYNC");
-                i += 2) {
+        int first = args.argEquals(0, "TRIMSLOTS") ? 3 : 1;
+        for (int i = first; i < args.argCount() && !args.argEquals(i, "ASYNC") && !args.argEquals(i, "SYNC"); i += 2) {
             ranges.add(slotRange(args.number(i), args.number(i + 1)));
         }
         return List.copyOf(ranges);
@@ -174,8 +174,7 @@ public final class EffectDecision {
             return new CommandEffect.Split(List.copyOf(commands));
         }
         String reason = "the target does not support " + command.commandName();
-        // Copying keys again covers only the selected database, so it cannot replace a command that writes to another
-        // database.
+        // Keys are copied again only in the selected database, which misses a write to another one.
         return destinationDatabaseOf(command, canonical) < 0
                 ? new CommandEffect.Unknown(canonical, reason)
                 : new CommandEffect.Refused(reason + " to another database", COPY_KEY_BY_KEY);
@@ -212,7 +211,7 @@ public final class EffectDecision {
         };
     }
 
-    /** Whether a SORT reads keys that it does not name. */
+    /** Whether a SORT reads keys that it does not name: by a {@code GET} other than {@code GET #}, or a {@code BY} with a star. */
     public static boolean readsUnnamedKeys(RespCommand sort) {
         for (int i = 2; i < sort.argCount(); i++) {
             if (sort.argEquals(i, "LIMIT")) {
@@ -235,11 +234,12 @@ public final class EffectDecision {
             ReplicatedCommand command, RespCommand canonical, int[] keyIndexes, TargetCapabilities target) {
         return switch (command.crossSlotRule()) {
             case INDEPENDENT -> split(command, canonical, keyIndexes, target);
-            case RELOCATED -> relocation(canonical, keyIndexes, target, false);
+            case RELOCATED -> relocation(canonical, keyIndexes, target, /* keepsSource= */ false);
             case DUPLICATED ->
                 destinationDatabaseOf(command, canonical) < target.databaseCount()
-                        ? relocation(canonical, keyIndexes, target, true)
+                        ? relocation(canonical, keyIndexes, target, /* keepsSource= */ true)
                         : refusedAcrossSlots(command.commandName() + " to another database");
+            // Only a server with both keys knows which elements move, if there are several. Unknown copies the keys.
             case TRANSFERRED ->
                 command.movesSeveralElements()
                         ? new CommandEffect.Unknown(

@@ -18,7 +18,7 @@ final class ElementCommandNormalizer {
         int canonicalListStart = indexOfCanonicalList(args);
         if (args.argEquals(canonicalListStart, listKeyword)
                 && listEnd(args, canonicalListStart, argsPerElement) == args.argCount()) {
-            return args;
+            return args; // canonical already
         }
         CommandBuilder builder = new CommandBuilder(args.name()).add(args, 1);
         int listStart = -1;
@@ -34,8 +34,7 @@ final class ElementCommandNormalizer {
                 builder.add("KEEPTTL");
                 i++;
             } else if (args.text(i).matches("(?i)[FM]?[NX]X")) {
-                // Drop the conditions NX, XX, FNX, FXX, MNX and MXX.
-                i++;
+                i++; // drops the conditions NX, XX, FNX, FXX, MNX and MXX
             } else {
                 throw CanonicalForm.unknownOption(i);
             }
@@ -50,7 +49,7 @@ final class ElementCommandNormalizer {
     /** Rewrites an HPEXPIREAT or SPEXPIREAT as {@code name key time [condition] listKeyword count …}. */
     static RespCommand normalizeExpire(RespCommand args, String listKeyword) {
         int listStart = args.indexOfKeyword(3, listKeyword);
-        int end = listEnd(args, listStart, 1);
+        int end = listEnd(args, listStart, /* argsPerElement= */ 1);
         return end == args.argCount()
                 ? args
                 : new CommandBuilder(args.name())

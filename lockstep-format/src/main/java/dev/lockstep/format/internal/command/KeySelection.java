@@ -24,17 +24,16 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keys that a copy or a load (an import of files) reads from its source and manages in the target, and how their databases and names
- * are mapped. Immutable.
+ * Says which keys a copy or a load (an import of files) takes from its source, and what they are called in the target. Immutable.
  *
- * <p>Methods take the target's database numbers and key names, unless a method or parameter name says "source". With the prefix mapping
- * {@code a:} to {@code b:}, for example, {@code selects} takes {@code b:1}, and applies the patterns to {@code a:1}.
+ * <p>A key is selected if its database is listed, the filter accepts its name, its slot is assigned, and it is not skipped. All four tests
+ * apply to the source's key. Callers mostly have the target's key, though, so methods take the target's database and name, unless their
+ * name or a parameter says "source". With the prefix mapping {@code a:} to {@code b:}, {@code selects} takes {@code b:1}, and tests
+ * {@code a:1}.
  *
  * @param databases the selected source databases; empty for all
- * @param filter include and exclude patterns, applied to source names
- * @param mapping translates source databases and key names to those in the target, and back
- * @param metadataKeys the keys in which the copy stores its own state; all other keys are user keys. If several copies share the target,
- *     each copy is named, and has its own metadata keys
+ * @param filter include and exclude patterns
+ * @param metadataKeys the keys in which the copy stores its own state; all others are user keys. Copies that share a target have names
  * @param skippedKeys source keys that a load skips because another server's files have them; null if there are none
  * @param assignedSlots the source slots to copy, if other processes or threads copy the rest; null for all. Must not be modified
  */
@@ -48,7 +47,7 @@ public record KeySelection(
 
     public static final KeySelection ALL = new KeySelection(Set.of(), KeyFilter.ALL);
 
-    // Placeholders to which a mapping sends the databases and keys that are not selected.
+    // What an unselected database or key is mapped to. Its own number or name might be that of a selected one.
     private static final int UNSELECTED_DATABASE = Integer.MAX_VALUE;
     private static final byte[] UNSELECTED_NAME = Resp.ascii(MetadataKeys.PREFIX + "left-out");
 
@@ -64,22 +63,15 @@ public record KeySelection(
         this(databases, filter, mapping, metadataKeys, null, null);
     }
 
-    /** Returns this selection without the given source keys. The exclusion is not part of the form that is stored in the target. */
     public KeySelection skipping(Predicate<DatabaseKey> sourceKeys) {
         return new KeySelection(databases, filter, mapping, metadataKeys, sourceKeys, assignedSlots);
     }
 
-    /** Restricts the selection to these source slots. The restriction is not stored in the target. */
     public KeySelection restrictToSlots(BitSet sourceSlots) {
         BitSet intersection = slots();
         intersection.and(sourceSlots);
-        return new KeySelection(
-                databases,
-                filter,
-                mapping,
-                metadataKeys,
-                skippedKeys,
-                intersection.cardinality() == KeySlot.COUNT ? null : intersection);
+        BitSet assigned = intersection.cardinality() == KeySlot.COUNT ? null : intersection;
+        return new KeySelection(databases, filter, mapping, metadataKeys, skippedKeys, assigned);
     }
 
     /** The selected source slots, as a new set. */
@@ -127,14 +119,15 @@ public record KeySelection(
                 : database != UNSELECTED_DATABASE && !sourceDatabases(database).isEmpty();
     }
 
+    /** Whether the target's key comes from a selected source key. Unlike {@link #selectsUserKey}, it may accept a metadata key. */
     public boolean selects(int database, byte[] key) {
-        return matches(database, key)
+        return matchesDatabaseAndName(database, key)
                 && (assignedSlots == null || assignedSlots.get(sourceSlot(key)))
                 && (skippedKeys == null
                         || toSourceKeys(DatabaseKey.of(database, key)).stream().noneMatch(skippedKeys));
     }
 
-    private boolean matches(int database, byte[] key) {
+    private boolean matchesDatabaseAndName(int database, byte[] key) {
         if (mapping.isIdentity()) {
             return hasDatabase(database) && matchesPatterns(key);
         }
@@ -146,18 +139,18 @@ public record KeySelection(
     }
 
     /**
-     * Applies the include and exclude patterns. A named copy with patterns may share a target database with other copies. It therefore
-     * skips metadata keys found in its source, whose names another copy may use.
+     * Applies the filter to a name that is not mapped. A named copy with patterns may share its target database with other copies. So it
+     * leaves out metadata keys that it finds in its source, since they could overwrite those of another copy.
      */
     private boolean matchesPatterns(byte[] key) {
         return (metadataKeys.isNamed() && !filter.isAll()) ? filter.selectsUserKey(key) : filter.matchesFinalName(key);
     }
 
-    /** Whether a key is selected, and is not a metadata key. */
     public boolean selectsUserKey(DatabaseKey key) {
         return selects(key.database(), key.bytes()) && !key.isMetadataKey();
     }
 
+    /** As {@link #selects(int, byte[])}, for a command's key, which is not copied unless its name matters. */
     public boolean selects(int database, RespCommand command, int keyIndex) {
         if (filter.isAll() && skippedKeys == null && mapping.isIdentity()) {
             return hasDatabase(database) && (assignedSlots == null || assignedSlots.get(command.slot(keyIndex)));
@@ -183,15 +176,12 @@ public record KeySelection(
                         : selectsSourceName(key.bytes()));
     }
 
-    /** False if no key of the source is selected whose name begins with these bytes. */
+    /** For a source key of which only the beginning is known: false if the key is certainly not selected. */
     public boolean maySelectSourceKeyWithPrefix(int database, byte[] prefix) {
         return hasSourceDatabase(database) && filter.mayMatchWithPrefix(Staging.finalNameOf(prefix));
     }
 
-    /**
-     * Whether this is a user key that matches the patterns, or a temporary key that an earlier copy wrote to the source and that this load
-     * needs.
-     */
+    /** Besides the filter's user keys, a load takes the temporary keys that an earlier copy left in the files: later commands use them. */
     private boolean selectsSourceName(byte[] sourceName) {
         return filter.selectsUserKey(sourceName) || mapping.staging().loadsTempKey(sourceName);
     }
@@ -212,7 +202,6 @@ public record KeySelection(
                         .toList();
     }
 
-    /** Whether several selected databases become one. */
     public boolean mergesDatabases() {
         return mapping.mappedDatabases().stream()
                 .anyMatch(source -> !mergedWith(source).isEmpty());
@@ -263,12 +252,11 @@ public record KeySelection(
                         .toList();
     }
 
-    /** The slot that a selected key has at the source. */
     public int sourceSlot(byte[] target) {
         return KeySlot.of(mapping.renamesKeys() ? Objects.requireNonNull(mapping.sourceName(target)) : target);
     }
 
-    /** Whether the two selections may have a key in common. False positives are possible. */
+    /** Whether the two selections may have a key in common. If in doubt, as with any mapping, it returns true. */
     public boolean mayShareKeys(KeySelection other) {
         if (!mapping.isIdentity() || !other.mapping.isIdentity()) {
             return true;
@@ -304,11 +292,7 @@ public record KeySelection(
         return selection.filter.exclude().stream().anyMatch(excluded -> excluded.covers(pattern));
     }
 
-    /**
-     * Reads what {@link #toString()} wrote.
-     *
-     * @throws IllegalArgumentException if it is something else
-     */
+    /** Reads what {@link #toString()} wrote, or throws {@link IllegalArgumentException}. */
     public static KeySelection parse(String text) {
         if (text.equals(ALL.toString())) {
             return ALL;
@@ -339,7 +323,6 @@ public record KeySelection(
         return new KeySelection(databases, new KeyFilter(include, exclude), mapping, MetadataKeys.UNNAMED);
     }
 
-    /** The opposite of {@link #encodePattern}. */
     private static Glob decodePattern(String text) {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream(text.length());
         for (int i = 0; i < text.length(); i++) {
@@ -353,7 +336,10 @@ public record KeySelection(
         return new Glob(bytes.toByteArray());
     }
 
-    /** The serialized form that is stored in the target to detect a changed selection. Also shown in messages. */
+    /**
+     * The form that is stored in the target to detect a changed selection, and shown in messages. It is {@code everything}, or for example
+     * {@code databases=0,1 include=a*,b* exclude=c* map-database=1=2 map-prefix=a:=b:}. It omits the slots and the skipped keys.
+     */
     @Override
     public String toString() {
         if (isAllIgnoringSlots()) {

@@ -8,7 +8,10 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** The atomic slot imports that have started but not ended at the current offset of a replication stream. Confined to one thread. */
+/**
+ * Tracks which atomic slot imports of a shard have started but not ended at the current offset of its replication stream. Such an import
+ * may still fail, so the data in its slots is provisional. Confined to one thread.
+ */
 public final class OpenImports {
 
     private final Map<String, SlotImport> byName = new LinkedHashMap<>();
@@ -27,7 +30,7 @@ public final class OpenImports {
         slots.or(started.slotSet());
     }
 
-    /** Returns the open import that the event ends; null if there is none. */
+    /** Records the start or end of an import. Returns the open import that the event ends; null if there is none. */
     public @Nullable SlotImport apply(SlotMigrationEvent event) {
         if (event.kind() == SlotMigrationEvent.Kind.IMPORT_STARTED) {
             add(event.migration());
@@ -40,7 +43,7 @@ public final class OpenImports {
         if (ended != null) {
             slots.andNot(ended.slotSet());
         } else if (databaseHasChanged) {
-            throw mixedDatabases(); // the import began before this stream
+            throw mixedDatabases(); // the import began before this stream, so it was open at that change
         }
         return ended;
     }

@@ -30,13 +30,13 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The table of write commands and other commands of a replication stream. Each entry gives the positions of the keys, optionally how the
- * command is applied if they span several slots, and the reply expected from a target with equal data. For example, {@code SMOVE(FIRST_TWO,
- * TRANSFERRED, POSITIVE)} has its keys in the first two arguments, transfers an element between them, and must return a number above 0. An
- * entry with a string is never replicated itself; the string says what servers send instead.
+ * The table of the commands that can occur in a replication stream. For an unlisted command, a copy reads its keys again from the source,
+ * and stops only if the source cannot name them.
  *
- * <p>The expected reply applies to the command as it is sent to the target (its {@code CanonicalForm}), such as SET in place of SETNX. For
- * an unlisted command, the copy reads its keys again from the source, and stops only if the source cannot name them.
+ * <p>An entry gives the positions of the keys, optionally the rule for keys in several slots, and the reply that a target with equal data
+ * gives. For example, {@code SMOVE(FIRST_TWO, TRANSFERRED, POSITIVE)} has its keys in the first two arguments, transfers an element between
+ * them, and must return a number above 0. The reply is that to the command as it is sent, so to SET in place of SETNX. An entry with a
+ * string is never replicated itself; the string says what servers send instead.
  */
 public enum ReplicatedCommand {
 

@@ -32,7 +32,7 @@ public final class RespBuffer {
         return length;
     }
 
-    /** As {@link Resp#writeHeader}. */
+    /** Writes a header line such as {@code $5} or {@code *3}. The number must not be negative. */
     public void writeHeader(char typeByte, long number) {
         ensureWritable(MAX_HEADER_BYTES);
         length = putHeader(length, typeByte, number);
@@ -69,7 +69,7 @@ public final class RespBuffer {
         length += size;
     }
 
-    /** Adds so many bytes, which the caller writes to {@link #array} from the returned index on. */
+    /** Reserves {@code size} bytes at the end, and returns their start. The caller fills them in {@link #array}. */
     public int claim(int size) {
         ensureWritable(size);
         length += size;
@@ -99,7 +99,7 @@ public final class RespBuffer {
         for (; large > Integer.MAX_VALUE; large /= 10) {
             data[--index] = (byte) ('0' + large % 10);
         }
-        int rest = (int) large; // the C1 compiler divides longs through a runtime call
+        int rest = (int) large; // faster as an int: the C1 compiler divides longs through a runtime call
         do {
             data[--index] = (byte) ('0' + rest % 10);
             rest /= 10;

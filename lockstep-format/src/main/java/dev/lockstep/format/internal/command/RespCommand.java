@@ -106,7 +106,7 @@ public final class RespCommand {
         return sum;
     }
 
-    /** Enough bytes for {@link #writeTo(ByteBuf)}. */
+    /** Enough bytes for {@link #writeTo(ByteBuf)}. The framing of the command, and of each argument, takes at most 16. */
     public int maxEncodedBytes() {
         return encoded ? data.length : totalBytes() + 16 * (argCount() + 1);
     }
@@ -148,7 +148,7 @@ public final class RespCommand {
         }
         for (int i = 0; i < length; i++) {
             int letter = data[from + i];
-            int upper = letter >= 'a' && letter <= 'z' ? letter - 32 : letter;
+            int upper = letter >= 'a' && letter <= 'z' ? letter - ('a' - 'A') : letter;
             if (upper != upperCase.charAt(i)) {
                 return false;
             }

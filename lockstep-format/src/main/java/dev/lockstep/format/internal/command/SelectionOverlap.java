@@ -21,8 +21,8 @@ public final class SelectionOverlap {
         if (database < 0) {
             return null;
         }
-        // Two selections collide if one's mapped prefix begins with the other's. So take the longer mapped prefix, and
-        // check whether both selections can produce it.
+        // Two prefixes collide if, once mapped, one begins with the other: user: and user:old: both select user:old:1.
+        // So take the longer mapped prefix, and check whether each selection has source keys that are mapped to it.
         for (byte[] myPrefix : sourceKeyPrefixes(mine)) {
             for (byte[] theirPrefix : sourceKeyPrefixes(theirs)) {
                 byte[] myMapped = mine.mapping().targetName(myPrefix);
@@ -79,7 +79,7 @@ public final class SelectionOverlap {
         return prefixes;
     }
 
-    /** Extends a source prefix so that it maps to {@code target}; null if no selected key can start that way. */
+    /** Extends a source prefix so that it is mapped to {@code target}; null if no selected key can start that way. */
     private static byte @Nullable [] sourcePrefixFor(byte[] target, byte[] prefix, KeySelection selection) {
         int mappedLength = selection.mapping().targetName(prefix).length;
         byte[] source = Arrays.copyOf(prefix, prefix.length + target.length - mappedLength);
@@ -89,6 +89,7 @@ public final class SelectionOverlap {
         return !excluded && Arrays.equals(selection.mapping().targetName(source), target) ? source : null;
     }
 
+    /** Makes up a key with this prefix, by appending 1. */
     private static String example(byte[] prefix, int database) {
         return "'" + KeyText.excerpt(prefix) + "1' (database " + database + ")";
     }

@@ -14,9 +14,10 @@ import org.jspecify.annotations.Nullable;
  */
 public record SlotMigrationEvent(Kind kind, SlotImport migration) {
 
-    /* Valkey: CLUSTER SYNCSLOTS ESTABLISH SOURCE id NAME name SLOTSRANGE first last …
+    /* The markers are these commands. In Redis' task, the direction is import or migrate.
+     * Valkey: CLUSTER SYNCSLOTS ESTABLISH SOURCE id NAME name SLOTSRANGE first last …
      *         CLUSTER SYNCSLOTS FINISH STATE SUCCESS|FAILED NAME name MESSAGE text
-     * Redis:  CLUSTER SYNCSLOTS CONF ASM-TASK name:source:destination:import|migrate:state:first-last …
+     * Redis:  CLUSTER SYNCSLOTS CONF ASM-TASK name:source:destination:direction:state:first-last …
      *         TRIMSLOTS RANGES count first last … */
 
     /** Only Redis marks exports and trims. */
@@ -97,7 +98,7 @@ public record SlotMigrationEvent(Kind kind, SlotImport migration) {
         return new SlotMigrationEvent(kind, SlotImport.ofRedisTask(task));
     }
 
-    /** The bytes that Redis will add to the stream when the export that this command starts has succeeded. */
+    /** Predicts the length of the marker that Redis will write when this export succeeds: its start marker with another state. */
     public static int successMarkerBytes(RespCommand exportStart) {
         String[] parts = exportStart.text(TASK_INDEX).split(":", -1);
         parts[STATE_FIELD] = "completed";

@@ -62,29 +62,28 @@ public final class UnitMapping {
         }
         byte[][] mapped = new byte[args.argCount()][];
         Arrays.setAll(mapped, args::bytes);
-        // The database that a MOVE or COPY writes to; -1 if the command names none.
         int destinationDatabase = EffectDecision.destinationDatabaseOf(command, args);
+        boolean hasDestination = destinationDatabase >= 0; // only a MOVE or COPY can name a second database
         for (int index : keyIndexes) {
-            // Choose the database in which the key is looked up. The second key of COPY is in the destination
-            // database. The single key of MOVE is in both, so the destination is used if the origin database is not
-            // selected.
-            boolean isDestination =
+            // A key keeps a real name only if its database is selected. COPY has its second key in the destination.
+            // MOVE has its only key in both databases, so it is enough that one of them is selected.
+            boolean inDestination =
                     index == 2 || (command == ReplicatedCommand.MOVE && !selection.hasSourceDatabase(database));
-            int keyDatabase = destinationDatabase >= 0 && isDestination ? destinationDatabase : database;
+            int keyDatabase = hasDestination && inDestination ? destinationDatabase : database;
             mapped[index] = selection
                     .toTargetKey(DatabaseKey.of(keyDatabase, args.bytes(index)))
                     .bytes();
         }
-        if (destinationDatabase >= 0) {
+        if (hasDestination) {
             int mappedDestination = selection.databaseAtTarget(destinationDatabase);
             if (command == ReplicatedCommand.MOVE && mappedDestination == selection.databaseAtTarget(database)) {
-                return NO_OP;
+                return NO_OP; // both databases are one in the target
             }
             mapped[command == ReplicatedCommand.MOVE ? 2 : indexOfDbValue(args)] = ascii(mappedDestination);
         }
+        int lastKey = keyIndexes[keyIndexes.length - 1]; // in a SORT, the key that stores the result
         if (command == ReplicatedCommand.SORT
-                && selection.selectsSourceKey(
-                        DatabaseKey.of(database, args.bytes(keyIndexes[keyIndexes.length - 1])))) {
+                && selection.selectsSourceKey(DatabaseKey.of(database, args.bytes(lastKey)))) {
             mapSortPatterns(args, mapped, selection.mapping());
         }
         return RespCommand.of(mapped);
@@ -104,9 +103,7 @@ public final class UnitMapping {
         if (first == second || (!selection.hasSourceDatabase(first) && !selection.hasSourceDatabase(second))) {
             return NO_OP;
         }
-        // A swap can be forwarded only if no database or prefix is mapped, and a load does not give all keys temporary
-        // names.
-        if (selection.mapping().isMostlyIdentity()) {
+        if (selection.mapping().keepsDatabasesAndMostNames()) {
             return args;
         }
         throw new DivergenceException("the source swapped databases " + first + " and " + second

@@ -10,7 +10,9 @@ import java.util.concurrent.ExecutionException;
 public final class RetryLaterException extends Exception implements Message.Carrier {
 
     private enum Kind {
+        /** A pipeline timed out or lost its connection, so the server gave no reason. */
         UNANSWERED,
+        /** A future failed without an error reply: its connection ended, or was never made. A command's timeout is not this. */
         CONNECTION_LOST,
         SLOTS_MOVING,
         OTHER
@@ -44,7 +46,6 @@ public final class RetryLaterException extends Exception implements Message.Carr
         this.code = code;
     }
 
-    /** Reports a pipeline that timed out or lost its connection, so that the server gave no reason. */
     public static RetryLaterException unanswered(Message message) {
         return new RetryLaterException(message, Kind.UNANSWERED, ErrorCode.OTHER);
     }
@@ -57,7 +58,6 @@ public final class RetryLaterException extends Exception implements Message.Carr
         return kind == Kind.UNANSWERED;
     }
 
-    /** Whether a connection ended, or was not made, without an error reply. A timeout of a command is neither. */
     public boolean isConnectionLost() {
         return kind == Kind.CONNECTION_LOST;
     }

@@ -26,13 +26,14 @@ import java.util.zip.ZipException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Read-only random access to an RDB or AOF file, with transparent gzip decompression. Needs no write permission or temporary disk space.
- * Thread-safe.
+ * Read-only random access to an RDB or AOF file, with transparent gzip decompression, and its SHA-256. Needs no write permission or
+ * temporary disk space. Its static methods also word the errors of reading such files. Thread-safe.
  */
 public final class DataFile implements SnapshotBytes, AutoCloseable {
-    /* Gzip can be read only sequentially, and a large value is read several times. So each of those passes keeps its own cursor, which
-     * later continues to the next large value. */
+    /* Gzip can be read only sequentially, but a large value is read several times. So there are several cursors, each a gzip stream from
+     * the start of the file. A read uses the nearest one before its position, so no pass has to start over for the next large value. */
 
+    private static final short GZIP_MAGIC = 0x1f8b;
     private static final int MAX_CURSORS = 12;
     private static final int CHUNK_BYTES = 64 << 10;
 
@@ -50,7 +51,7 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
         this.path = path;
         this.channel = channel;
         ByteBuffer magic = ByteBuffer.allocate(2);
-        this.compressed = channel.read(magic, 0) == 2 && magic.getShort(0) == (short) 0x1f8b;
+        this.compressed = channel.read(magic, 0) == 2 && magic.getShort(0) == GZIP_MAGIC;
     }
 
     /** The file stays readable until it is closed, even if a server deletes or replaces it. */
@@ -134,6 +135,7 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
     @Override
     public synchronized int read(long position, ByteBuffer into) throws IOException {
         int read = readUncompressed(position, into);
+        // The hash takes each byte once and in order, so only a read that continues the hashed part adds its new bytes.
         long unhashed = position + read - hashedBytes;
         if (hash != null && position <= hashedBytes && unhashed > 0) {
             hash.update(into.slice(into.position() - (int) unhashed, (int) unhashed));
@@ -209,14 +211,14 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
                         return 0;
                     }
                     listener.beforeRead(offset);
-                    // The JDK reads through a direct buffer as large as the destination, and caches it.
+                    // Read in chunks: the JDK allocates and keeps a direct buffer as large as the read.
                     into.limit(into.position() + (int) Math.min(Math.min(into.remaining(), CHUNK_BYTES), to - offset));
                     return Math.max(0, read(offset, into));
                 },
                 from);
     }
 
-    /** Returns the cursor that is closest before (or at) this uncompressed position, or else a new cursor at the start of the file. */
+    /** Returns the nearest cursor at or before this uncompressed position, or else a new one at the start of the file. */
     private Cursor cursorBefore(long position) throws IOException {
         Cursor best = null;
         for (Cursor cursor : cursors) {

@@ -13,14 +13,17 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the data in a shard's files that is not the shard's at their end: that of other shards' slots, such as an unfinished import, and
- * what a later {@code TRIMSLOTS} removes. Commands are numbered from 1 through all files, and the snapshot is 0. Confined to one thread.
+ * Finds the keys and commands in a shard's files that an export must drop: those in slots of other shards, as from an unfinished import,
+ * and those in slots that a later {@code TRIMSLOTS} empties. Confined to one thread.
+ *
+ * <p>A first pass over the files calls the {@code on} methods, and a second pass asks the {@code drops} methods. Both number the commands
+ * from 1 through all files; the snapshot counts as 0.
  */
 public final class DroppedSlots {
 
     private final @Nullable BitSet ownSlots;
     private final Map<Integer, Long> lastTrimBySlot = new HashMap<>();
-    private boolean empty = true;
+    private boolean dropsNothing = true;
 
     /** @param ownSlots null if unknown */
     DroppedSlots(@Nullable BitSet ownSlots) {
@@ -28,7 +31,7 @@ public final class DroppedSlots {
     }
 
     void onSnapshotKey(RdbString key) {
-        empty = empty && (ownSlots == null || !dropsSnapshotKey(key));
+        dropsNothing = dropsNothing && (ownSlots == null || !dropsSnapshotKey(key));
     }
 
     void onCommand(RespCommand args, long number) {
@@ -36,16 +39,16 @@ public final class DroppedSlots {
             try {
                 SlotRange.toSet(EffectDecision.slotRanges(args)).stream()
                         .forEach(slot -> lastTrimBySlot.put(slot, number));
-                empty = false;
+                dropsNothing = false;
             } catch (IndexOutOfBoundsException | IllegalArgumentException | ArithmeticException e) {
                 // the check of the file names the malformed command
             }
         }
-        empty = empty && (ownSlots == null || !dropsCommand(args, number));
+        dropsNothing = dropsNothing && (ownSlots == null || !dropsCommand(args, number));
     }
 
     public boolean isEmpty() {
-        return empty;
+        return dropsNothing;
     }
 
     public boolean dropsSnapshotKey(RdbString key) {
@@ -57,6 +60,7 @@ public final class DroppedSlots {
         boolean isModuleWrite =
                 ReplicatedCommand.of(args) == null && args.argCount() > 1 && !SearchCommands.isSearchCommand(args);
         int slot = isModuleWrite ? args.slot(1) : ReplicatedCommand.slotOf(args);
+        // Of the commands without keys, only TRIMSLOTS is dropped, since the data that it would remove is gone already.
         return slot < 0 ? args.argEquals(0, "TRIMSLOTS") : drops(slot, number);
     }
 

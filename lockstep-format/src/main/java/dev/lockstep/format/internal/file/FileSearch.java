@@ -61,10 +61,7 @@ public final class FileSearch {
         return hasSuffix(file, ".manifest") ? ServerFiles.ofManifest(file) : ServerFiles.ofFile(file);
     }
 
-    /**
-     * Takes the first of these that exists: manifests in the folder, manifests in a subfolder beside its data files, single AOF files, and
-     * snapshots. AOF is preferred, as by a server, since it is more recent. If there are none, searches the subfolders.
-     */
+    /** Takes a folder's AOF data, which is more recent, or else its snapshots. Without either, it searches the subfolders. */
     private List<ServerFiles> searchFolder(Path folder, int depth) throws IOException {
         List<Path> entries = list(folder);
         // This entry marks a Lockstep backup, whose subfolders must not be mistaken for separate servers.
@@ -72,21 +69,10 @@ public final class FileSearch {
             throw new OperatorNeededException(folder + " is a Lockstep backup. To load it, specify the backup"
                     + " directory itself, not a parent directory");
         }
-        List<Path> aofSources = new ArrayList<>(filesWithSuffix(entries, ".manifest"));
-        List<Path> snapshots = aofSources.isEmpty() ? filesWithSuffix(entries, ".rdb") : List.of();
-        List<Path> legacyAofFiles = filesWithSuffix(entries, ".aof");
-        if (aofSources.isEmpty() && !(snapshots.isEmpty() && legacyAofFiles.isEmpty())) {
-            for (Path subfolder : entries) {
-                if (Files.isDirectory(subfolder)
-                        && (Files.isReadable(subfolder)
-                                || lowerCaseName(subfolder).equals("appendonlydir"))) {
-                    aofSources.addAll(filesWithSuffix(list(subfolder), ".manifest"));
-                }
-            }
-            if (aofSources.isEmpty()) {
-                aofSources.addAll(legacyAofFiles);
-            }
-        }
+        List<Path> manifests = filesWithSuffix(entries, ".manifest");
+        // Beside a manifest, an .rdb file is the base of the AOF, and no snapshot of its own.
+        List<Path> snapshots = manifests.isEmpty() ? filesWithSuffix(entries, ".rdb") : List.of();
+        List<Path> aofSources = manifests.isEmpty() ? findAofSources(entries, !snapshots.isEmpty()) : manifests;
         if (!aofSources.isEmpty() && !snapshots.isEmpty()) {
             warnings.accept(snapshots.get(0) + " is ignored, because " + aofSources.get(0)
                     + " takes precedence. If the server ran without appendonly, specify the RDB file itself");
@@ -104,6 +90,23 @@ public final class FileSearch {
             NodesJson.describeMissingShards(nodes, servers).forEach(missingShards);
         }
         return servers;
+    }
+
+    /** For a server's data folder: the manifests in its subfolders, or else its single AOF files of servers before 7.0. */
+    private static List<Path> findAofSources(List<Path> entries, boolean hasSnapshots) throws IOException {
+        List<Path> singleFiles = filesWithSuffix(entries, ".aof");
+        if (!hasSnapshots && singleFiles.isEmpty()) {
+            return List.of(); // not a data folder
+        }
+        List<Path> manifests = new ArrayList<>();
+        for (Path entry : entries) {
+            // An unreadable appendonlydir is listed anyway, so that the search fails and does not take older data.
+            if (Files.isDirectory(entry)
+                    && (Files.isReadable(entry) || lowerCaseName(entry).equals("appendonlydir"))) {
+                manifests.addAll(filesWithSuffix(list(entry), ".manifest"));
+            }
+        }
+        return manifests.isEmpty() ? singleFiles : manifests;
     }
 
     /** Lists a folder without hidden files, the temp-* files that a server has not finished, and lost+found, which only root may read. */

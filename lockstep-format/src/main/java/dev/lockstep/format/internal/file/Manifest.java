@@ -16,12 +16,14 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The list of the files of an append-only folder, as servers write it since Redis 7.0.
+ * The list of the files of an append-only folder, as servers write it since Redis 7.0. A line is {@code file NAME seq N type T}, where T is
+ * {@code b} (base), {@code i} (increment) or {@code h} (history). A token may be quoted.
  *
  * @param entries the base first, if there is one, and then the increments in their order
  */
 public record Manifest(List<Entry> entries) {
 
+    private static final int USUAL_FILE_BYTES = 64 << 10;
     private static final int MAX_FILE_BYTES = 16 << 20;
     /** Groups: 1 a double-quoted token, 2 a single-quoted token, 3 a bare token. */
     private static final Pattern TOKEN = Pattern.compile("\"((?:[^\"\\\\]|\\\\.)*+)\"|'([^']*)'|(\\S+)");
@@ -34,8 +36,8 @@ public record Manifest(List<Entry> entries) {
     /** @throws OperatorNeededException if it cannot be read, or is no manifest */
     public static Manifest read(Path path) {
         try (DataFile file = DataFile.open(path)) {
-            byte[] bytes = file.readBytes(0, 64 << 10);
-            return parse(path, bytes.length < 64 << 10 ? bytes : file.readBytes(0, MAX_FILE_BYTES));
+            byte[] bytes = file.readBytes(0, USUAL_FILE_BYTES); // spares most manifests the large buffer
+            return parse(path, bytes.length < USUAL_FILE_BYTES ? bytes : file.readBytes(0, MAX_FILE_BYTES));
         } catch (IOException e) {
             throw DataFile.unreadable(path, e);
         }
@@ -57,7 +59,7 @@ public record Manifest(List<Entry> entries) {
             if (file.isEmpty() || !type.matches("[bhi]")) {
                 throw invalidLine(path, lineNumber, "is not of the form 'file NAME seq N type b|h|i'");
             }
-            if (file.matches("(?s).*[/\\\\\\x00].*|\\.\\.?")) {
+            if (file.matches("(?s).*[/\\\\\\x00].*|\\.\\.?")) { // a slash, a backslash, a NUL, "." or ".."
                 throw invalidLine(path, lineNumber, "contains a path; expected a file name in the same directory");
             }
             boolean isBase = type.equals("b");
@@ -98,7 +100,7 @@ public record Manifest(List<Entry> entries) {
         return Map.copyOf(attributes);
     }
 
-    /** A server writes each byte beyond ASCII as {@code \xHH}. */
+    /** A server writes each byte beyond ASCII as {@code \xHH}. So the escapes are replaced in Latin-1, where a character is a byte. */
     private static String unescaped(String quoted) {
         String bytes = ESCAPE.matcher(new String(quoted.getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1))
                 .replaceAll(escape -> Matcher.quoteReplacement(characterOf(escape)));

@@ -14,8 +14,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The part of a snapshot from its first embedded command on, as commands, followed by the commands after the snapshot. Confined to one
- * thread.
+ * Replays a snapshot in which Valkey has embedded commands between the keys. It returns each item from the first such command on as a
+ * command, and then the commands after the snapshot. Confined to one thread.
  */
 final class SnapshotReplay implements UnitSource {
     /* The keys in this part become RESTORE commands. They cannot be loaded ahead of the commands, since a key may follow the DEL, FLUSHDB
@@ -47,10 +47,10 @@ final class SnapshotReplay implements UnitSource {
         }
         RespCommand command = toCommand(splitter.next());
         if (splitter.position() == start) {
-            return null;
+            return null; // the snapshot has ended early, so the file has changed
         }
         int database = splitter.db();
-        // Valkey, too, applies the commands of a transaction one by one.
+        // MULTI and EXEC are left out: Valkey, too, applies the commands of such a transaction one by one.
         return command == null || command.argEquals(0, "MULTI") || command.argEquals(0, "EXEC")
                 ? ReplicationUnit.empty(start, splitter.position(), database)
                 : new ReplicationUnit(
@@ -73,7 +73,7 @@ final class SnapshotReplay implements UnitSource {
     }
 
     private RespCommand restore() throws IOException, InterruptedException, RetryLaterException {
-        splitter.requireWholeKey("");
+        splitter.requireWholeKey(/* otherAdvice= */ "");
         long expireAtMillis = splitter.expireAtMillis() < 0 ? 0 : Math.max(1, splitter.expireAtMillis());
         ConvertedValue value = splitter.value().conversion(splitter.facts().format(), Set.of());
         return RespCommand.restore(splitter.key().copy(), expireAtMillis, value.bytes());

@@ -97,7 +97,6 @@ public final class VerifiedServerData implements AutoCloseable {
         return warnings;
     }
 
-    /** How many keys its snapshots have. */
     public long keyCount() {
         return keyCount;
     }
@@ -106,7 +105,7 @@ public final class VerifiedServerData implements AutoCloseable {
         return commandCount;
     }
 
-    /** The bytes of its largest command or transaction. */
+    /** The size of the largest command or transaction. */
     public long maxCommandBytes() {
         return maxCommandBytes;
     }
@@ -131,9 +130,12 @@ public final class VerifiedServerData implements AutoCloseable {
         private final DataFile file;
         private final ServerFiles.Part part;
         private final Progress progress;
-        private long snapshotEnd;
         private boolean isSnapshotComplete;
         private boolean hasEmbeddedCommand;
+
+        // A file has up to three sections, which end at these positions: the keys of a snapshot; the rest of the
+        // snapshot, if Valkey has embedded commands in it; and AOF commands. Each end advances as far as all is intact.
+        private long snapshotEnd;
         private long replayEnd;
         private long intactEnd;
 
@@ -149,7 +151,7 @@ public final class VerifiedServerData implements AutoCloseable {
                 if (FileKind.isSnapshot(file, isStandalone)) {
                     readSnapshot();
                 }
-                if (damage == null && !endsWithPadding()) {
+                if (damage == null && !skipPadding()) {
                     readCommandsWithinHeap();
                 }
                 if (damage == null && part.sha256() != null) {
@@ -158,8 +160,8 @@ public final class VerifiedServerData implements AutoCloseable {
             } catch (ZipException e) {
                 recordDamage(part, intactEnd, "its gzip data is damaged (" + e.getMessage() + ")");
             }
-            files.add(new VerifiedFile(
-                    file, snapshotEnd, isSnapshotComplete && !hasEmbeddedCommand, replayEnd, intactEnd));
+            boolean keysEndWithTrailer = isSnapshotComplete && !hasEmbeddedCommand;
+            files.add(new VerifiedFile(file, snapshotEnd, keysEndWithTrailer, replayEnd, intactEnd));
         }
 
         private void readSnapshot() throws IOException, InterruptedException {
@@ -180,7 +182,7 @@ public final class VerifiedServerData implements AutoCloseable {
                     } else {
                         snapshotEnd = replayEnd;
                     }
-                    advance(replayEnd);
+                    markIntactUpTo(replayEnd);
                 }
                 isSnapshotComplete = true;
             } catch (OperatorNeededException e) {
@@ -190,20 +192,17 @@ public final class VerifiedServerData implements AutoCloseable {
                     recordDamage(part, intactEnd, e.reason());
                 }
             }
-            // A backup's files have checksums, and its moments leave such slots out.
-            if (server.slots() == null
-                    && part.sha256() == null
-                    && !splitter.facts().slotImports().isEmpty()) {
+            // Only a backup knows the slots or checksums of its files, and it leaves out half-imported slots itself.
+            boolean isFromBackup = server.slots() != null || part.sha256() != null;
+            if (!isFromBackup && !splitter.facts().slotImports().isEmpty()) {
                 warnings.add(part.path()
                         + " was saved while the server was importing slots, so the data in those slots is incomplete. Save"
                         + " a new snapshot after the migration has finished");
             }
         }
 
-        /**
-         * Whether the bytes after the snapshot are to be ignored, as a server would: an EOF mark, or anything but commands in an .rdb file.
-         */
-        private boolean endsWithPadding() throws IOException {
+        /** Returns true if the rest is ignored, as by a server: an EOF mark, or (with a warning) anything but commands in an .rdb file. */
+        private boolean skipPadding() throws IOException {
             if (!isSnapshotComplete) {
                 return false;
             }
@@ -243,7 +242,7 @@ public final class VerifiedServerData implements AutoCloseable {
                         droppedSlots.onCommand(unit.command(i), ++commandCount);
                     }
                     maxCommandBytes = Math.max(maxCommandBytes, unit.endOffset() - intactEnd);
-                    advance(unit.endOffset());
+                    markIntactUpTo(unit.endOffset());
                 }
             } catch (StreamStopsException e) {
                 recordDamage(part, intactEnd, "at byte " + e.offset() + ", found " + e.reason());
@@ -268,7 +267,7 @@ public final class VerifiedServerData implements AutoCloseable {
             }
         }
 
-        private void advance(long to) throws InterruptedException {
+        private void markIntactUpTo(long to) throws InterruptedException {
             intactBytes += to - intactEnd;
             progress.onBytesRead(to - intactEnd);
             intactEnd = to;

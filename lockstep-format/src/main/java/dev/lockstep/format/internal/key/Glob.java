@@ -24,6 +24,7 @@ public final class Glob {
         this.pattern = pattern;
     }
 
+    /** Replaces each {@code \xHH} by its byte, which is escaped if it is a special character. */
     private static byte[] decodeHexEscapes(byte[] input) {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream(input.length);
         for (int i = 0; i < input.length; i++) {
@@ -34,7 +35,7 @@ public final class Glob {
             int high = i + 3 < input.length && input[i + 1] == 'x' ? Character.digit(input[i + 2], 16) : -1;
             int low = high < 0 ? -1 : Character.digit(input[i + 3], 16);
             if (low < 0) {
-                bytes.write('\\');
+                bytes.write('\\'); // an ordinary escape, which stays as it is
                 bytes.write(input[++i]);
                 continue;
             }
@@ -86,18 +87,19 @@ public final class Glob {
     public boolean matches(byte[] text) {
         int textIndex = 0;
         int p = 0;
-        int star = -1; // where the pattern resumes if the part after the last * does not match
-        int retry = 0;
+        // After a mismatch, the last * takes one more byte, and the match resumes after it. -1 until there is a *.
+        int afterStar = -1;
+        int starMatchEnd = 0;
         while (textIndex < text.length) {
             if (p < pattern.length && pattern[p] == '*') {
-                star = ++p;
-                retry = textIndex;
+                afterStar = ++p;
+                starMatchEnd = textIndex;
             } else if (p < pattern.length && matchesElement(p, text[textIndex])) {
                 p = nextElement(p);
                 textIndex++;
-            } else if (star >= 0) {
-                p = star;
-                textIndex = ++retry;
+            } else if (afterStar >= 0) {
+                p = afterStar;
+                textIndex = ++starMatchEnd;
             } else {
                 return false;
             }
@@ -108,7 +110,7 @@ public final class Glob {
         return p >= pattern.length;
     }
 
-    /** Whether the pattern's element at {@code p} matches this byte. */
+    /** Whether the element at index {@code p} of the pattern matches this byte. An element is a byte, a {@code ?}, an escape or a class. */
     private boolean matchesElement(int p, byte value) {
         return switch (pattern[p]) {
             case '?' -> true;

@@ -5,15 +5,15 @@ import java.util.Arrays;
 
 /**
  * A compact set of Redis keys, stored as 128-bit keyed hashes in an open-addressing table. It is wrong only on a hash collision, which
- * cannot be constructed without the hash key.
+ * cannot be constructed without the hash key. It takes about 24 to 48 bytes per key. Confined to one thread.
  *
- * <p>Takes about 24 to 48 bytes per key, regardless of its length, up to an optional limit. Confined to one thread.
+ * <p>A set that exceeds its optional limit keeps only the first partition of the hash space: a half, then a quarter, and so on. The caller
+ * then goes through the others with {@link #nextPartition}, and adds all keys again for each. That trades time for memory.
  */
 public final class KeyHashSet {
-    /* Beyond the limit, the set keeps only one partition of the hash space: a half, then a quarter, and so on. The caller then iterates
-     * over the partitions, and adds all keys again for each. That trades time for memory, and needs no file. */
 
     private static final int MIN_CAPACITY = 1 << 10;
+    private static final int ENTRY_BYTES = 2 * Long.BYTES;
 
     private final SipHash hasher;
     /** Pairs of high and low hash words. Two zeros mark a free entry. */
@@ -27,7 +27,6 @@ public final class KeyHashSet {
 
     private int currentPartition;
 
-    /** A set without a bound. */
     public KeyHashSet(HashKey key) {
         this(key, Integer.MAX_VALUE);
     }
@@ -46,9 +45,9 @@ public final class KeyHashSet {
         return maxKeysForTable(heapBytes / 16);
     }
 
-    /** How many keys fit into a table of so many bytes. */
+    /** How many keys fit into a table of so many bytes: 70% of its entries, which is safely below the 75% at which it grows. */
     public static int maxKeysForTable(long bytes) {
-        long entries = Long.highestOneBit(Math.max(MIN_CAPACITY, bytes / 16));
+        long entries = Long.highestOneBit(Math.max(MIN_CAPACITY, bytes / ENTRY_BYTES));
         return (int) (Math.min(1 << 27, entries) / 10 * 7);
     }
 
@@ -62,11 +61,9 @@ public final class KeyHashSet {
             containsZeroHash = true;
             return;
         }
-        if (4L * (size + 1) > 3L * (table.length / 2)) {
-            grow();
-        }
+        ensureCapacity(size + 1);
         size += put(table, hasher.high(), hasher.low());
-        if (size > maxKeys && currentPartition == 0) {
+        if (size > maxKeys && currentPartition == 0) { // the first pass fixes the number of partitions
             partitionCount *= 2;
             rehash(table.length);
         }
@@ -79,9 +76,7 @@ public final class KeyHashSet {
      */
     public boolean addAll(KeyHashSet other) {
         int expected = size() + other.size();
-        while (4L * expected > 3L * (table.length / 2)) {
-            grow();
-        }
+        ensureCapacity(expected);
         for (int i = 0; i < other.table.length; i += 2) {
             if (!isZero(other.table[i], other.table[i + 1])) {
                 size += put(table, other.table[i], other.table[i + 1]);
@@ -131,15 +126,15 @@ public final class KeyHashSet {
     /** Whether a key belongs to the current partition, and was not added. */
     public boolean isKnownAbsent(int database, ByteBuffer key) {
         hasher.hashKey(database, key);
-        return isInCurrentPartition(hasher.high()) && !containsHash();
+        return isInCurrentPartition(hasher.high()) && !containsLastHashed();
     }
 
     public boolean contains(int database, ByteBuffer key) {
         hasher.hashKey(database, key);
-        return containsHash();
+        return containsLastHashed();
     }
 
-    private boolean containsHash() {
+    private boolean containsLastHashed() {
         if (isZero(hasher.high(), hasher.low())) {
             return containsZeroHash;
         }
@@ -155,8 +150,11 @@ public final class KeyHashSet {
         return size + (containsZeroHash ? 1 : 0);
     }
 
-    private void grow() {
-        rehash(2 * table.length);
+    /** Doubles the table until so many keys fill at most three quarters of it. */
+    private void ensureCapacity(int keys) {
+        while (4L * keys > 3L * (table.length / 2)) {
+            rehash(2 * table.length);
+        }
     }
 
     /** Moves the hashes of the current partition to a new table. */
@@ -188,7 +186,7 @@ public final class KeyHashSet {
         int mask = entries.length - 2;
         int index = (int) (low << 1) & mask;
         while (!isZero(entries[index], entries[index + 1]) && (entries[index] != high || entries[index + 1] != low)) {
-            index = index + 2 & mask;
+            index = (index + 2) & mask;
         }
         return index;
     }

@@ -113,7 +113,7 @@ public final class KeyMapping {
     }
 
     /** Whether nothing is mapped, except that a few keys may get temporary names. */
-    public boolean isMostlyIdentity() {
+    public boolean keepsDatabasesAndMostNames() {
         return databases.isEmpty() && prefixes.isEmpty() && !staging.stagesAllKeys();
     }
 
@@ -145,9 +145,9 @@ public final class KeyMapping {
         return sources;
     }
 
-    /** Maps a source key. The longest matching prefix wins. */
+    /** The name that a source key is written under: its longest matching prefix is replaced, and then it is staged if a load needs that. */
     public byte[] targetName(byte[] source) {
-        return staging.loadName(source, applyPrefixes(source));
+        return staging.loadName(source, /* finalName= */ applyPrefixes(source));
     }
 
     private byte[] applyPrefixes(byte[] source) {
@@ -164,15 +164,14 @@ public final class KeyMapping {
         if (staging.isNone()) {
             return revertPrefixes(target);
         }
-        // Extract the final name from the temporary name, undo the prefix mapping, and accept the result only if it
-        // maps forward to the same name. Lockstep's own temporary keys in the files (loadsTempKey) have no prefix
-        // mapping to undo.
+        // There are two candidates; the right one maps forward to the target's name. First, this load may have staged
+        // the name. A copy's temporary key in the files is staged without a prefix mapping.
         byte[] finalName = Staging.finalNameOf(target);
         byte[] source = staging.loadsTempKey(finalName) ? finalName : revertPrefixes(finalName);
         if (source != null && Arrays.equals(targetName(source), target)) {
             return source;
         }
-        source = revertPrefixes(target); // the files may contain the temporary names of an earlier load
+        source = revertPrefixes(target); // second, an earlier load may have left this staged name in the files
         return source != null && Arrays.equals(targetName(source), target) ? source : null;
     }
 
@@ -189,16 +188,16 @@ public final class KeyMapping {
     /** Why a key of the source cannot have its name at the target, as text for the user; null if it can. */
     @SuppressWarnings("ReferenceEquality")
     public @Nullable String findConflict(byte[] source) {
-        // applyPrefixes returns the same array if no prefix matches. Such a key conflicts if it begins with one of the
-        // new prefixes.
         byte[] name = applyPrefixes(source);
-        if (name != source && MetadataKeys.isMetadataKey(ByteBuffer.wrap(name))) {
+        boolean isRenamed = name != source; // the same array is returned if no prefix matches
+        if (isRenamed && MetadataKeys.isMetadataKey(ByteBuffer.wrap(name))) {
             return "the key '" + KeyText.abbreviate(source) + "' would become '" + KeyText.abbreviate(name)
                     + "', which is reserved for Lockstep's metadata keys";
         }
-        if (name != source || Arrays.equals(revertPrefixes(name), source)) {
+        if (isRenamed || Arrays.equals(revertPrefixes(name), source)) {
             return null;
         }
+        // The key keeps its name, but begins with a new prefix, so a renamed key may get the same name.
         Prefix colliding = prefixes.stream()
                 .filter(prefix -> startsWith(name, prefix.to()))
                 .findFirst()
@@ -207,10 +206,7 @@ public final class KeyMapping {
                 + KeyText.abbreviate(source) + "' would both become '" + KeyText.abbreviate(name) + "'";
     }
 
-    /**
-     * Whether a renamed key could collide with a key that keeps its name. A rule with an empty source prefix renames all keys, which rules
-     * that out.
-     */
+    /** Whether a renamed key could collide with one that keeps its name. A rule with an empty old prefix renames all, so none can. */
     public boolean mayConflict() {
         return !prefixes.isEmpty() && prefixes.getLast().from().length > 0;
     }

@@ -11,13 +11,10 @@ import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
 import java.util.HexFormat;
 
-/** Prints a key as text, with {@code \xHH} for each byte that is not printable. */
+/** Prints keys as text, with {@code \xHH} for each byte that is not printable. Messages shorten a key, since it may be long or secret. */
 public final class KeyText {
 
-    /** How many bytes an excerpt has at most. */
     private static final int MAX_SHOWN_BYTES = 100;
-
-    /** A report shows a key whole up to this length. */
     private static final int MAX_REPORTED_BYTES = 1_024;
 
     private KeyText() {}
@@ -26,15 +23,16 @@ public final class KeyText {
         try {
             CharsetDecoder strict = StandardCharsets.UTF_8.newDecoder();
             String text = strict.decode(ByteBuffer.wrap(key)).toString();
-            return escaped(text, StandardCharsets.UTF_8, Character.MAX_CODE_POINT);
+            return escaped(text, StandardCharsets.UTF_8, /* lastPrintable= */ Character.MAX_CODE_POINT);
         } catch (CharacterCodingException notText) {
-            return escaped(new String(key, StandardCharsets.ISO_8859_1), StandardCharsets.ISO_8859_1, '~');
+            String bytes = new String(key, StandardCharsets.ISO_8859_1);
+            return escaped(bytes, StandardCharsets.ISO_8859_1, /* lastPrintable= */ '~');
         }
     }
 
     /**
-     * A key for use between single quotes in a message. If it is shortened, the beginning of its SHA-1 follows, by which the user can find
-     * it among the keys with that prefix.
+     * A key for use between single quotes in a message. Unless it is short or a plain name such as {@code orders:open}, its end is hidden,
+     * and the beginning of its SHA-1 follows, by which the user can find it among the keys with that prefix.
      */
     public static String abbreviate(byte[] key) {
         String name = beginningOf(key);

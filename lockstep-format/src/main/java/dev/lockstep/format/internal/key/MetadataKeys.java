@@ -15,7 +15,7 @@ import java.util.List;
  */
 public record MetadataKeys(String name) {
 
-    /** A lease consists of {@link #leaseOwnerKey()} and {@link #leaseEpochKey()}. */
+    /** The lease, which lets one process write to the target, consists of {@link #leaseOwnerKey()} and {@link #leaseEpochKey()}. */
     public static final int LEASE_KEY_COUNT = 2;
 
     /** The prefix of the metadata keys of all copies. */
@@ -65,7 +65,7 @@ public record MetadataKeys(String name) {
         return checkpointKey(0) + ":epoch";
     }
 
-    /** The slots of each member. */
+    /** The slots of each member, if several processes share the copy. */
     public String slotAssignmentKey() {
         return checkpointKey(0) + ":members";
     }
@@ -115,7 +115,7 @@ public record MetadataKeys(String name) {
     }
 
     public String probeKey() {
-        return probeKey(0);
+        return probeKey(/* slot= */ 0);
     }
 
     /** A scratch key for probing the server. It expires within seconds. */

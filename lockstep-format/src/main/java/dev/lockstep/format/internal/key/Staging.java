@@ -13,10 +13,8 @@ import org.jspecify.annotations.Nullable;
  * another key of the same name. The load renames them afterwards. Immutable.
  *
  * <p>A staged name consists of {@code lockstep:load:{TAG}}, the marker of a {@code Kind}, and the final name. The tag puts it into the same
- * slot as the final name.
- *
- * <p>Copies and loads normally skip metadata keys ({@code lockstep:ck:*}). Staged keys deliberately have another prefix: a copy or backup
- * of the target needs them to replay the final rename.
+ * slot as the final name. The prefix is not that of metadata keys, since a copy or backup of the target skips those, but needs the staged
+ * keys to replay the final rename.
  *
  * @param sharded whether the target is a cluster
  * @param stagesAllKeys whether every key is staged, so that clients see no replayed command, and existing keys can stay untouched
@@ -34,7 +32,7 @@ public record Staging(boolean sharded, boolean stagesAllKeys, BitSet sharedSlots
 
     /** Why a key is staged. */
     public enum Kind {
-        /** The key is renamed at the end of the load. */
+        /** All keys are staged ({@code stagesAllKeys}), so clients miss this one until it is renamed at the end of the load. */
         MISSING(':'),
         /** Another shard may hold a key of this name. */
         SHARED('+'),

@@ -6,8 +6,11 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The edits that give a value's listpacks the {@link BacklenForm} of a target. A listpack that changes is written without compression. No
- * listpack is held in memory, since one entry may have hundreds of megabytes. Not thread-safe.
+ * Finds the edits that make a value's listpacks readable for a target. Not thread-safe.
+ *
+ * <p>A listpack has a 6-byte header, its entries and an end byte. Each entry ends with a <em>backlen</em>, which repeats its length. For
+ * three entry lengths the backlen is <em>ambiguous</em>: releases disagree on its {@link BacklenForm}. Such backlens are rewritten, and
+ * their listpack is then written without compression. No listpack is held in memory, since one entry may have hundreds of megabytes.
  */
 final class BacklenEdits {
 
@@ -21,7 +24,7 @@ final class BacklenEdits {
     private final List<Edit> edits = new ArrayList<>();
     private boolean hasAmbiguousEntry;
 
-    /** For a value that needs none. */
+    /** Starts without edits, as for a value that is known to need none. */
     BacklenEdits(BacklenForm form) {
         this.form = form;
     }
@@ -31,6 +34,7 @@ final class BacklenEdits {
         BacklenEdits found = new BacklenEdits(form);
         if (value.type().hasListpacks() && value.length() >= MIN_VALUE_BYTES) {
             RdbWindow window = value.open();
+            // Skipping the value reports each listpack that is long enough to have an ambiguous backlen.
             window.setLongListpackListener((from, to) -> found.add(new LazyString.Encoded(value.bytes(), from, to)));
             new ValueSkipper(window, value.bytes(), value.templates()).skip(value.type());
         }
@@ -47,7 +51,7 @@ final class BacklenEdits {
         return hasAmbiguousEntry ? form.minVersion : 0;
     }
 
-    /** Whether some primary of the target misreads the value in either form. */
+    /** Whether no form suits the target, because its primaries disagree. */
     boolean isUnsatisfiable() {
         return hasAmbiguousEntry && form == BacklenForm.MIXED;
     }
@@ -70,19 +74,19 @@ final class BacklenEdits {
                 lengthField |= (long) window.readUnsignedByte() << (8 * i);
             }
             long contentBytes = ListpackEntry.contentBytes(first, lengthField);
-            long from = window.position() + contentBytes;
-            if (contentBytes < 0 || from >= content.length() - 1) {
+            long backlenStart = window.position() + contentBytes;
+            if (contentBytes < 0 || backlenStart >= content.length() - 1) {
                 throw malformed(content);
             }
             window.skip(contentBytes);
-            long entryBytes = from - start;
+            long entryBytes = backlenStart - start;
             int storedBytes = BacklenForm.storedBytes(entryBytes, window.readUnsignedByte());
             window.skip(storedBytes - 1);
             if (BacklenForm.isAmbiguous(entryBytes)) {
                 hasAmbiguousEntry = true;
                 byte[] backlen = form.encode(entryBytes);
                 if (backlen.length != storedBytes) {
-                    changes.add(new Edit(from, from + storedBytes, out -> out.writeBytes(backlen)));
+                    changes.add(new Edit(backlenStart, backlenStart + storedBytes, out -> out.writeBytes(backlen)));
                     growth += backlen.length - storedBytes;
                 }
             }
@@ -92,8 +96,7 @@ final class BacklenEdits {
         }
         if (!changes.isEmpty()) {
             long newLength = content.length() + growth;
-            // A listpack begins with its own length.
-            changes.add(0, new Edit(0, Integer.BYTES, out -> out.writeIntLE((int) newLength)));
+            changes.addFirst(new Edit(0, Integer.BYTES, out -> out.writeIntLE((int) newLength))); // in the header
             edits.add(new Edit(listpack.from(), listpack.to(), out -> {
                 out.writeLength(newLength);
                 Edit.apply(changes, content.open(), content.length(), out);

@@ -13,8 +13,8 @@ import java.util.Arrays;
  */
 final class BitmapBody implements PayloadBody {
     /* The input is a 64-bit Roaring bitmap in its portable format: a count, followed by that many buckets. A bucket holds the bit offsets
-     * that share their high 32 bits, and is divided into containers of 65,536 offsets. A container is stored as a list of offsets, as a
-     * plain bitmap, or as runs of set bits. */
+     * that share their high 32 bits. It has those bits, a cookie that says whether runs are used, a flag per container if so, a header per
+     * container, and the containers. A container covers 65,536 offsets: as a list of them, as a plain bitmap, or as runs of set bits. */
 
     private static final int COOKIE_WITHOUT_RUNS = 12_346;
     private static final int COOKIE_WITH_RUNS = 12_347;
@@ -33,7 +33,7 @@ final class BitmapBody implements PayloadBody {
         this.compressed = LazyString.read(window, value.bytes());
         PayloadOutput header = PayloadOutput.counting();
         header.writeLength(stringLength);
-        this.length = header.length() + Math.min(stringLength, Long.MAX_VALUE / 2);
+        this.length = header.length() + Math.min(stringLength, Long.MAX_VALUE / 2); // a corrupt length cannot overflow
         // A dry run that only counts bytes, so that corruption is found before any part of the payload is sent.
         writeContainers(PayloadOutput.counting());
     }
@@ -86,11 +86,12 @@ final class BitmapBody implements PayloadBody {
         byte[] bits = new byte[CONTAINER_BYTES];
         for (int i = 0; i < count; i++) {
             // Each container header has two 16-bit numbers: bits 16 to 31 of its offsets, and its cardinality minus 1.
-            long first = (high << 16 | containerHeaders.getChar()) * CONTAINER_BYTES;
+            long firstByte = (high << 16 | containerHeaders.getChar()) * CONTAINER_BYTES;
             boolean isRuns = withRuns && (runFlags.get(i / 8) >> (i % 8) & 1) == 1;
             decodeContainer(in, isRuns, containerHeaders.getChar() + 1, bits);
-            long gap = first - (out.length() - start);
-            int used = (int) Math.min(CONTAINER_BYTES, stringLength - Math.min(stringLength, first));
+            long gap = firstByte - (out.length() - start);
+            int used = (int) Math.min(CONTAINER_BYTES, stringLength - Math.min(stringLength, firstByte));
+            // Containers must be in order, and must set no bit beyond the end of the string.
             if (gap < 0 || used == 0 || !Arrays.equals(bits, used, bits.length, ZEROS, used, bits.length)) {
                 throw corruptBitmap();
             }

@@ -101,7 +101,7 @@ final class CollectionBody implements PayloadBody {
         if (usesRedisExpiryEncoding() && expireAtMillis == ElementReader.NO_EXPIRY) {
             out.writeLength(0);
         } else if (usesRedisExpiryEncoding()) {
-            // fixed width: the counting pass does not know the minimum yet
+            // A fixed width gives the right length in the counting pass, which does not know the minimum yet.
             out.writeWideLength(expireAtMillis - minExpiryMillis + 1);
         }
         name.writeTo(out);

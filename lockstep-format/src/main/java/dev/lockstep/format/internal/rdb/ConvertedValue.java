@@ -11,8 +11,11 @@ import java.util.function.LongUnaryOperator;
 import java.util.stream.Collectors;
 
 /**
- * One value, converted to an RDB encoding that the target reads: as a payload for RESTORE, or as commands if it is too large for one. Each
- * method reads the value again, so the whole value is never in memory. Not thread-safe.
+ * One value, converted to an RDB encoding that the target reads. Each method reads the value again, so the whole value is never in memory.
+ * Not thread-safe.
+ *
+ * <p>A caller sends it as one RESTORE payload ({@link #writeTo}), or in pieces ({@link #buildByCommands}) if it is too large or too slow
+ * for that. The other methods help to choose, and to predict the target's memory.
  */
 public final class ConvertedValue {
 
@@ -27,14 +30,14 @@ public final class ConvertedValue {
     private final StoredValue value;
     private final RdbFormat target;
     private final RdbType targetType;
-    /** What precedes the type byte in the payload. */
+    /** What precedes the type byte: the protection from eviction (BLESS), if the target has it, and the metadata of modules. */
     private final KeyAttributes attributes;
     /** The value's bytes in the encoding {@code targetType}. */
     private final PayloadBody body;
 
     private LongUnaryOperator fieldExpiryMapper = LongUnaryOperator.identity();
 
-    /** The lowest RDB version under which the target reads the payload's listpacks. */
+    /** The lowest RDB version for the payload. Some releases read the backlens (see {@link #of}) correctly only from a certain one on. */
     private int minVersion;
 
     /** Negative until it is computed. */
@@ -56,7 +59,8 @@ public final class ConvertedValue {
      * Chooses an encoding that the target reads, and prepares the conversion.
      *
      * @param allowedLosses the parts that the user allows to be dropped for an older target, such as the TTLs of hash fields
-     * @param checksBacklens false if the value is known to need no other {@link BacklenForm}, which saves a pass over it
+     * @param checksBacklens whether to look for backlens (the length fields that end listpack entries) that the target's release would
+     *     misread, and rewrite them. False saves a pass over a value that is known to have none
      * @throws OperatorNeededException if the target cannot hold the value, or only with a loss that is not allowed
      * @throws RdbDamageException if the value's bytes are corrupt
      */
@@ -122,6 +126,7 @@ public final class ConvertedValue {
         if (!FieldGrace.appliesTo(targetType)) {
             return this;
         }
+        // CollectionBody writes no listpacks, so it needs the unpacked encoding.
         RdbType writtenType = targetType == RdbType.HASH_LISTPACK_EX ? RdbType.HASH_METADATA : targetType;
         ConvertedValue delayed = new ConvertedValue(
                 value, target, writtenType, new CollectionBody(value, writtenType, times::provisionalMillis));
@@ -129,10 +134,7 @@ public final class ConvertedValue {
         return delayed;
     }
 
-    /**
-     * Returns a warning for each part of the value that the target does not get. The texts name no key, so that duplicates can be
-     * suppressed.
-     */
+    /** A warning for each part of the value that the target does not get. They name no key, so that duplicates can be suppressed. */
     public List<String> warnings() {
         List<String> warnings = new ArrayList<>();
         body.losses().forEach(loss -> warnings.add(loss.warning()));
@@ -162,7 +164,7 @@ public final class ConvertedValue {
         return attributes.isEmpty() && family() != RdbType.Family.STRING && family() != RdbType.Family.OTHER;
     }
 
-    /** Roughly the value's memory in a server, if one RESTORE would block that server and commands would not; otherwise 0. */
+    /** Returns 0, unless one RESTORE would block a server for long and pieces would not. Then it is roughly the value's memory there. */
     public long slowRestoreBytes() throws IOException, InterruptedException {
         if (!isSplittable() || !DumpPayload.mayBeSlowToRestore(value.length())) {
             return 0;
@@ -170,7 +172,7 @@ public final class ConvertedValue {
         if (slowRestoreBytes < 0) {
             RdbWindow window = value.open();
             try {
-                new ValueSkipper(window, value.bytes(), value.templates()).skip(value.type());
+                new ValueSkipper(window, value.bytes(), value.templates()).skip(value.type()); // adds up window.cost()
             } catch (RdbDamageException e) {
                 throw e.withLocation("in " + value.type());
             }
@@ -179,7 +181,7 @@ public final class ConvertedValue {
         return slowRestoreBytes;
     }
 
-    /** A generous estimate of the length of the commands that build it; 0 if {@link #slowRestoreBytes} is. */
+    /** A generous estimate of the length of the commands that build it; 0 unless it is slow to restore. */
     public long estimatedPieceBytes() throws IOException, InterruptedException {
         // Lists and streams are packed in memory, so their commands are several times as long.
         int factor = switch (family()) {
@@ -190,12 +192,11 @@ public final class ConvertedValue {
         return factor * slowRestoreBytes();
     }
 
-    /** Whether it is a hash or a set whose elements may have expiry times in the target. */
     public boolean mayHaveExpiringElements() {
         return targetType.hasElementExpiry();
     }
 
-    /** See {@link DumpPayload#mayNeedModule}. */
+    /** Whether the target may refuse the payload because it lacks a module. */
     public boolean mayNeedModule() {
         return targetType == RdbType.MODULE_2 || attributes.metadata() != null;
     }
@@ -205,7 +206,7 @@ public final class ConvertedValue {
         return (double) builtBytes / value.length();
     }
 
-    /** How many bytes the payload has. */
+    /** The length of the payload. Each attribute has a one-byte opcode. */
     public long length() {
         LazyString.Encoded metadata = attributes.metadata();
         return (attributes.blessed() ? 1 : 0)
@@ -221,7 +222,6 @@ public final class ConvertedValue {
         out.finish(attributes.version(Math.max(minVersion, targetType.since().version())));
     }
 
-    /** The whole payload. */
     public byte[] bytes() throws IOException, InterruptedException, RetryLaterException {
         ByteBuffer whole = ByteBuffer.allocate(Math.toIntExact(length()));
         writeTo((data, length) -> whole.put(data, 0, length));
@@ -248,26 +248,28 @@ public final class ConvertedValue {
         }
         try {
             if (targetType.isStream()) {
-                // A stream's groups are restored first, without messages. The Redis 5 encoding has no lag counters,
-                // and a newer server would derive wrong ones from the empty stream. So the 7.0 encoding is used if the
-                // target reads it.
-                RdbType writtenType = targetType == RdbType.STREAM && target.supports(RdbType.STREAM_2.since())
-                        ? RdbType.STREAM_2
-                        : targetType;
-                ConvertedValue groups =
-                        new ConvertedValue(value, target, writtenType, StreamBody.withoutMessages(value, writtenType));
-                if (groups.length() > Math.min(maxArgumentBytes, LazyString.MAX_BYTES)) {
-                    throw builder.tooLarge("its consumer groups alone take " + groups.length() + " bytes");
-                }
-                builder.buildStream(groups.bytes(), targetType.isAtLeast(RdbType.STREAM_2));
+                byte[] groups = groupsPayload(builder, maxArgumentBytes);
+                builder.buildStream(groups, /* hasCounters= */ targetType.isAtLeast(RdbType.STREAM_2));
             } else {
-                // Element expiry is the only part that a collection can lose. So without a loss, the expiry times are
-                // written.
-                builder.buildCollection(body.losses().isEmpty(), fieldExpiryMapper);
+                // The only loss that a collection can have is that of its elements' expiry times.
+                builder.buildCollection(/* supportsExpiry= */ body.losses().isEmpty(), fieldExpiryMapper);
             }
             return builder.persistentElements();
         } catch (RdbDamageException e) {
             throw e.withLocation("in " + value.type());
         }
+    }
+
+    /** The payload of this stream with its consumer groups but no messages. It is restored first, and commands add the messages. */
+    private byte[] groupsPayload(ValueCommands builder, long maxArgumentBytes)
+            throws IOException, InterruptedException, RetryLaterException {
+        // The Redis 5 encoding has no lag counters, and a newer server would derive wrong ones from the empty stream.
+        boolean addsCounters = targetType == RdbType.STREAM && target.supports(RdbType.STREAM_2.since());
+        RdbType type = addsCounters ? RdbType.STREAM_2 : targetType;
+        ConvertedValue groups = new ConvertedValue(value, target, type, StreamBody.withoutMessages(value, type));
+        if (groups.length() > Math.min(maxArgumentBytes, LazyString.MAX_BYTES)) {
+            throw builder.tooLarge("its consumer groups alone take " + groups.length() + " bytes");
+        }
+        return groups.bytes();
     }
 }

@@ -10,11 +10,11 @@ import java.util.function.Consumer;
 
 /** Converts one server's DUMP payload into the form that another server's RESTORE accepts. A pure function. */
 public final class DumpPayload {
-    /* A server refuses a payload with a later version than its own. Before 8.4 it also refuses one without a checksum. Only the
-     * type decides how the value is read. So most payloads need just another version and a new checksum. A type that the target
-     * lacks is rewritten in a form that it reads, and so is a listpack that it would misread. */
+    /* A payload is a type byte, the value, and a footer with a 2-byte RDB version and an 8-byte checksum. A server refuses a later version
+     * than its own, and before 8.4 a checksum of 0. Only the type decides how the value is read, so most payloads need just a new footer.
+     * A value is rewritten if the target lacks its type, or would misread its backlens (the length fields that end listpack entries). */
 
-    /** From here on, a payload's first byte announces an attribute of the key, such as a module's metadata. */
+    /** A first byte of at least this value is no type, but announces an attribute of the key, such as a module's metadata. */
     private static final int MIN_OPCODE = 240;
     /** The default of proto-max-bulk-len. A small bitmap can stand for a far longer string. */
     private static final int MAX_CONVERTED_BYTES = 512 << 20;
@@ -79,8 +79,10 @@ public final class DumpPayload {
      * @throws OperatorNeededException if it is damaged, or the target cannot hold it without a loss that is not allowed
      */
     public static ConvertedValue convert(byte[] payload, RdbFormat target, Set<Loss> allowedLosses) {
-        return readInMemory(
-                payload, () -> ConvertedValue.of(parseValue(ByteBuffer.wrap(payload)), target, allowedLosses, true));
+        return readInMemory(payload, () -> {
+            StoredValue value = parseValue(ByteBuffer.wrap(payload));
+            return ConvertedValue.of(value, target, allowedLosses, /* checksBacklens= */ true);
+        });
     }
 
     /** The value of a payload that the target reads as it is. The payload is not copied. */
@@ -89,7 +91,7 @@ public final class DumpPayload {
         return ConvertedValue.of(parseValue(payload.slice()), target, Set.of(), /* checksBacklens= */ false);
     }
 
-    /** Whether a payload is long enough that {@link ConvertedValue#slowRestoreBytes} may be positive. */
+    /** False if a payload is too short for its RESTORE to block a server for long. */
     public static boolean mayBeSlowToRestore(long payloadBytes) {
         return payloadBytes >= RestoreCost.MIN_SLOW_PAYLOAD_BYTES;
     }
@@ -100,7 +102,7 @@ public final class DumpPayload {
                 + " Delete the libraries on the source with FUNCTION DELETE, or choose a newer target.");
     }
 
-    /** Whether a module may refuse the payload. The old value must then outlive the RESTORE, so it cannot be unlinked first. */
+    /** Whether the target may refuse the payload for lack of a module. The caller must then not unlink the old value before the RESTORE. */
     public static boolean mayNeedModule(ByteBuffer payload) {
         int code = payload.hasRemaining() ? Byte.toUnsignedInt(payload.get(payload.position())) : 0;
         return code == RdbType.MODULE_2.code || code >= MIN_OPCODE;
@@ -147,7 +149,6 @@ public final class DumpPayload {
         }
     }
 
-    /** Returns a copy of the payload with another RDB version and a new checksum. */
     private static byte[] withVersion(byte[] payload, int version) {
         byte[] result = payload.clone();
         int footerOffset = payload.length - RestorePayload.FOOTER_BYTES;

@@ -127,9 +127,7 @@ final class ElementReader {
         };
     }
 
-    /**
-     * Redis writes the earliest expiry time first. Each element then has 1 plus its difference to that time, or 0 if it does not expire.
-     */
+    /** Redis writes the earliest expiry time first. Each element then has 1 plus its difference to that time, or 0 for no expiry. */
     private void readWithRedisExpiries() throws IOException, InterruptedException, RetryLaterException {
         long minExpiryMillis = window.readLongLE();
         for (long left = window.readCount(); left > 0; left--) {
@@ -199,10 +197,7 @@ final class ElementReader {
         }
     }
 
-    /**
-     * Reads an expiry time of Valkey, which writes -1 for none. A time of 0 would equal {@link #NO_EXPIRY}, so it becomes 1, which is also
-     * in the past.
-     */
+    /** Valkey writes -1 for no expiry. Its time 0 would equal {@link #NO_EXPIRY}, so it becomes 1, which is also in the past. */
     private long readValkeyExpiryMillis() throws IOException, InterruptedException {
         long expireAtMillis = window.readLongLE();
         return expireAtMillis < 0 ? NO_EXPIRY : Math.max(1, expireAtMillis);

@@ -6,8 +6,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A RESP command between the keys of a snapshot. In a forkless sync, Valkey sends each write to a key that it has already sent, and the
- * replica saves that as its {@code dump.rdb}. Valid only until the snapshot's cursor advances.
+ * A RESP command between the keys of a snapshot. When Valkey sends a snapshot without forking, and a client writes a key that was sent
+ * already, it embeds that write. The replica saves this as its {@code dump.rdb}. Valid only until the snapshot's cursor advances.
  */
 final class EmbeddedCommand {
 
@@ -29,19 +29,18 @@ final class EmbeddedCommand {
     /** Skips the command at the cursor of a window over {@code snapshot}. */
     static EmbeddedCommand skip(RdbWindow window, SnapshotBytes snapshot) throws IOException, InterruptedException {
         long start = window.position();
-        window.pin();
+        window.pin(); // keeps the following bytes in the window's buffer, if they fit
         List<Argument> arguments = new ArrayList<>();
-        for (int left = readHeader(window, '*', 1); left > 0; left--) {
-            int length = readHeader(window, '$', 0);
+        for (int left = readHeader(window, '*', /* min= */ 1); left > 0; left--) {
+            int length = readHeader(window, '$', /* min= */ 0);
             arguments.add(new Argument(window.position() - start, length));
             window.skip(length);
             require(window.readUnsignedByte() == '\r' && window.readUnsignedByte() == '\n', window);
         }
-        return new EmbeddedCommand(
-                window.pinnedIndex() >= 0
-                        ? SnapshotBytes.of(window.data(), window.pinnedIndex(), window.index())
-                        : snapshot.slice(start, window.position()),
-                arguments);
+        SnapshotBytes bytes = window.pinnedIndex() >= 0
+                ? SnapshotBytes.of(window.data(), window.pinnedIndex(), window.index())
+                : snapshot.slice(start, window.position());
+        return new EmbeddedCommand(bytes, arguments);
     }
 
     private static int readHeader(RdbWindow window, char type, int min) throws IOException, InterruptedException {

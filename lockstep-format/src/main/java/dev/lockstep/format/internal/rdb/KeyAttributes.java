@@ -31,7 +31,7 @@ record KeyAttributes(boolean blessed, LazyString.@Nullable Encoded metadata) {
         }
         long from = window.position();
         for (long classes = window.readCount(); classes > 0; classes--) {
-            window.skip(4);
+            window.skip(4); // identifies the class of metadata
             ModuleData.skipFields(window);
         }
         return new KeyAttributes(blessed, new LazyString.Encoded(source, from, window.position()));

@@ -27,10 +27,9 @@ sealed interface LazyString {
     /** The string at the cursor of a window over {@code source}. */
     static LazyString read(RdbWindow window, SnapshotBytes source) throws IOException, InterruptedException {
         long from = window.position();
-        window.pin();
+        window.pin(); // keeps the following bytes in the window's buffer, if they fit
         window.skipString();
-        // The string was too large to stay in the window's buffer.
-        if (window.pinnedIndex() < 0) {
+        if (window.pinnedIndex() < 0) { // they did not, so they will be read from the source again
             return new Encoded(source, from, window.position());
         }
         byte[] buffered = Arrays.copyOfRange(window.data(), window.pinnedIndex(), window.index());

@@ -13,23 +13,22 @@ final class Lzf {
     private static final int MAX_DISTANCE = 8 << 10;
     private static final int BUFFER_BYTES = 16 << 10;
 
-    /** The next index in the input. */
-    private int at;
-    /** The next index in the output. */
-    private int to;
+    // Where the next byte is read and written.
+    private int inIndex;
+    private int outIndex;
 
     private Lzf() {}
 
     /**
-     * Decompresses {@code in} from {@code at} to {@code end} to the start of {@code out}.
+     * Decompresses {@code in} from {@code start} to {@code end} into the beginning of {@code out}.
      *
      * @return whether that gave exactly {@code length} bytes; if not, the bytes are damaged
      */
-    static boolean decompress(byte[] in, int at, int end, byte[] out, int length) {
+    static boolean decompress(byte[] in, int start, int end, byte[] out, int length) {
         Lzf lzf = new Lzf();
-        lzf.at = at;
-        lzf.advance(in, end, out, length);
-        return lzf.at == end && lzf.to == length;
+        lzf.inIndex = start;
+        lzf.decode(in, end, out, length);
+        return lzf.inIndex == end && lzf.outIndex == length;
     }
 
     /**
@@ -45,37 +44,37 @@ final class Lzf {
                 "a compressed string does not decompress to its declared length of " + Plural.of(length, "byte"));
     }
 
-    /** Stops before the first run or reference that is incomplete, does not fit into the output, or points before its start. */
-    private void advance(byte[] in, int inEnd, byte[] out, int outEnd) {
-        while (at < inEnd) {
-            int control = in[at] & 0xff;
+    /** Decodes as much as possible. Stops before a run or reference that is incomplete, does not fit into the output, or is invalid. */
+    private void decode(byte[] in, int inEnd, byte[] out, int outEnd) {
+        while (inIndex < inEnd) {
+            int control = in[inIndex] & 0xff;
             // A control byte below 32 starts a literal run. Otherwise its top 3 bits are a back-reference's length (7:
             // continued in the next byte), and its low 5 bits are the high bits of the distance.
             if (control < 32) {
                 int run = control + 1;
-                if (run >= inEnd - at || run > outEnd - to) {
+                if (run >= inEnd - inIndex || run > outEnd - outIndex) {
                     return;
                 }
-                System.arraycopy(in, at + 1, out, to, run);
-                at += 1 + run;
-                to += run;
+                System.arraycopy(in, inIndex + 1, out, outIndex, run);
+                inIndex += 1 + run;
+                outIndex += run;
                 continue;
             }
             int referenceBytes = control >>> 5 == 7 ? 3 : 2;
-            if (referenceBytes > inEnd - at) {
+            if (referenceBytes > inEnd - inIndex) {
                 return;
             }
-            int run = (control >>> 5) + 2 + (referenceBytes == 3 ? in[at + 1] & 0xff : 0);
-            int distance = (control & 31) * 256 + (in[at + referenceBytes - 1] & 0xff) + 1;
-            if (distance > to || run > outEnd - to) {
+            int run = (control >>> 5) + 2 + (referenceBytes == 3 ? in[inIndex + 1] & 0xff : 0);
+            int distance = (control & 31) * 256 + (in[inIndex + referenceBytes - 1] & 0xff) + 1;
+            if (distance > outIndex || run > outEnd - outIndex) {
                 return;
             }
-            // byte by byte: it may refer to what it is just writing
-            for (int i = to; i < to + run; i++) {
+            // Byte by byte, since a reference may overlap the bytes that it writes.
+            for (int i = outIndex; i < outIndex + run; i++) {
                 out[i] = out[i - distance];
             }
-            at += referenceBytes;
-            to += run;
+            inIndex += referenceBytes;
+            outIndex += run;
         }
     }
 
@@ -99,27 +98,40 @@ final class Lzf {
             if (position >= length) {
                 return -1;
             }
-            while (position >= base + lzf.to) {
+            while (position >= base + lzf.outIndex) {
                 decompressMore();
             }
-            int bytes = (int) Math.min(into.remaining(), base + lzf.to - position);
+            int bytes = (int) Math.min(into.remaining(), base + lzf.outIndex - position);
             into.put(out, (int) (position - base), bytes);
             return bytes;
         }
 
         private void decompressMore() throws IOException, InterruptedException {
-            int kept = Math.min(lzf.to, MAX_DISTANCE);
-            System.arraycopy(out, lzf.to - kept, out, 0, kept);
-            base += lzf.to - kept;
-            lzf.to = kept;
-            in.position(lzf.at).compact();
-            int read = in.hasRemaining() ? Math.max(0, compressed.read(compressedBytesRead, in)) : 0;
-            compressedBytesRead += read;
-            lzf.at = 0;
-            lzf.advance(in.array(), in.flip().limit(), out, (int) Math.min(out.length, length - base));
-            if (read == 0 && lzf.to == kept) {
+            slideOutput();
+            int read = refillInput();
+            int outBefore = lzf.outIndex;
+            lzf.decode(in.array(), in.limit(), out, (int) Math.min(out.length, length - base));
+            if (read == 0 && lzf.outIndex == outBefore) { // no new input and no new output: it is truncated or invalid
                 throw damage(length);
             }
+        }
+
+        /** Drops the output that no reference can reach any more, and moves the rest to the front. */
+        private void slideOutput() {
+            int kept = Math.min(lzf.outIndex, MAX_DISTANCE);
+            System.arraycopy(out, lzf.outIndex - kept, out, 0, kept);
+            base += lzf.outIndex - kept;
+            lzf.outIndex = kept;
+        }
+
+        /** Moves the undecoded input to the front, and appends more. Returns how many bytes were appended. */
+        private int refillInput() throws IOException, InterruptedException {
+            in.position(lzf.inIndex).compact();
+            int read = in.hasRemaining() ? Math.max(0, compressed.read(compressedBytesRead, in)) : 0;
+            compressedBytesRead += read;
+            in.flip();
+            lzf.inIndex = 0;
+            return read;
         }
     }
 }

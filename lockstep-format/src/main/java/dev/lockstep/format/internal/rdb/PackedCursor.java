@@ -114,17 +114,18 @@ abstract class PackedCursor {
             return entry;
         }
 
-        /** Decodes a {@link ListpackEntry} up to its backlen. */
+        /** Decodes an entry up to its backlen. Its first byte says which kind of integer or string it is. */
         private byte[] entry(int first) {
             long bytes = ListpackEntry.contentBytes(first, readLittleEndian(ListpackEntry.lengthFieldBytes(first)));
             if (bytes < 0) {
                 throw corruption();
             } else if (first < 0x80) {
-                return toDecimal(first);
+                return toDecimal(first); // a 7-bit integer
             } else if (first >= 0xc0 && first < 0xe0) {
-                return toDecimal(((first & 0x1f) * 256 + readUnsignedByte()) << 19 >> 19);
+                return toDecimal(((first & 0x1f) * 256 + readUnsignedByte()) << 19 >> 19); // a signed 13-bit integer
             }
-            return first > 0xf0 ? toDecimal(readSignedLittleEndian((int) bytes)) : readBytes(bytes);
+            boolean isWideInteger = first > 0xf0;
+            return isWideInteger ? toDecimal(readSignedLittleEndian((int) bytes)) : readBytes(bytes);
         }
     }
 
@@ -150,7 +151,7 @@ abstract class PackedCursor {
                 return toDecimal(first - 0xf1);
             }
             return switch (first) {
-                case 0x80 -> readBytes(Integer.reverseBytes((int) readSignedLittleEndian(4)));
+                case 0x80 -> readBytes(Integer.reverseBytes((int) readSignedLittleEndian(4))); // big-endian length
                 case 0xfe -> toDecimal(readSignedLittleEndian(1));
                 case 0xc0 -> toDecimal(readSignedLittleEndian(2));
                 case 0xf0 -> toDecimal(readSignedLittleEndian(3));

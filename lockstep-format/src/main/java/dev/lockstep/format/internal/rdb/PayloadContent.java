@@ -8,7 +8,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
-/** Compares the values in two DUMP payloads, whatever their encodings. A pure function. */
+/** Compares the values in two DUMP payloads, whatever their encodings, by a hash of their decoded elements. A pure function. */
 public final class PayloadContent {
 
     private long hash;
@@ -44,7 +44,7 @@ public final class PayloadContent {
     }
 
     private void readStream(RdbWindow window) throws IOException, InterruptedException {
-        for (long strings = 2 * window.readCount(); strings > 0; strings--) {
+        for (long strings = 2 * window.readCount(); strings > 0; strings--) { // each node has an ID and a listpack
             window.skipString();
         }
         // The length, and the two parts of the last ID.
@@ -60,7 +60,7 @@ public final class PayloadContent {
             boolean isScore = type.family == RdbType.Family.SORTED_SET;
             element = checksum(element, isScore ? normalizeScore(content.bytes()) : content.bytes());
         }
-        // A CRC is linear, so it is scrambled before the elements are added up.
+        // A CRC is linear, so it is scrambled first. The sum ignores the order, which counts only in a list.
         element *= 0x9E3779B97F4A7C15L;
         hash = (type.family == RdbType.Family.LIST ? 31 * hash : hash) + (element ^ (element >>> 29));
     }

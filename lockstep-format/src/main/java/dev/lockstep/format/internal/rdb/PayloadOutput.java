@@ -54,7 +54,7 @@ final class PayloadOutput {
         writeIntLE((int) (number >>> 32));
     }
 
-    /** Writes a number in the RDB length encoding. */
+    /** Writes a number in the RDB length encoding: 6 bits in one byte, 14 bits in two, or the marker 0x80 and 32 bits, high byte first. */
     void writeLength(long number) throws InterruptedException, RetryLaterException {
         if (number < 0 || number >= 1L << 32) {
             writeWideLength(number);

@@ -13,9 +13,13 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ProvisionalTimes {
 
-    /* There are three ranges. A time up to maxMillis - 2 * graceMillis, which is the normal case, is moved later by graceMillis. A later
-     * time up to maxMillis has no room for that, so it is encoded by its rank among all such times, above maxMillis - graceMillis. The
-     * load's dry run collects those times before seal(). A time above maxMillis is late enough, and stays as it is. */
+    /* A time is normally just moved later by graceMillis. The few that are too close to maxMillis for that are numbered in their order
+     * (ranked), and the ranks are spread over a range that the normal times do not reach. The load's dry run collects them before seal().
+     *
+     *     real time                        provisional time
+     *     up to max - 2 * grace            real time + grace
+     *     from there to max                max - grace + rank * rankStep, with ranks from 1
+     *     above max                        unchanged, since it is late enough */
 
     /** The latest hash field expiry time that Redis accepts in a command. */
     private static final long MAX_FIELD_EXPIRY_MILLIS = (1L << 46) - 1;
@@ -23,7 +27,7 @@ public final class ProvisionalTimes {
     private final long graceMillis;
     private final long maxMillis;
 
-    /** The distance between two encoded ranks, which is needed because a server before 7.0 reports expiry times only approximately. */
+    /** The distance between two ranks. A server before 7.0 reports expiry times only approximately, so they are rounded to the nearest. */
     private final long rankStepMillis;
 
     private final NavigableSet<Long> collectedMillis = new ConcurrentSkipListSet<>();
@@ -50,10 +54,7 @@ public final class ProvisionalTimes {
         return server.isValkey() || expireAtMillis <= MAX_FIELD_EXPIRY_MILLIS;
     }
 
-    /**
-     * Returns the provisional time to write. Before {@link #seal}, a time that needs a rank is only collected, and the result is a
-     * placeholder.
-     */
+    /** Returns the provisional time to write. Before {@link #seal}, a time that needs a rank is collected, and gets a placeholder. */
     public long provisionalMillis(long expireAtMillis) {
         if (expireAtMillis > maxMillis) {
             return expireAtMillis;
@@ -68,7 +69,8 @@ public final class ProvisionalTimes {
         // The time may not be found: an old server's relative TTL resolves to a slightly later time than in the dry
         // run. It then gets the rank of the preceding time.
         int index = Arrays.binarySearch(rankedMillis, expireAtMillis);
-        return maxMillis - graceMillis + rankStepMillis * (index < 0 ? -index - 1 : index + 1);
+        int rank = index < 0 ? -index - 1 : index + 1;
+        return maxMillis - graceMillis + rankStepMillis * rank;
     }
 
     /** Says that all times of the files have been seen. */
@@ -85,8 +87,9 @@ public final class ProvisionalTimes {
     /** Returns the real time for a provisional one, plus {@code shiftMillis}, capped at the maximum. */
     public long trueMillis(long provisionalMillis, long shiftMillis) {
         long[] all = Objects.requireNonNull(rankedMillis);
-        long rank = Math.min(
-                all.length, (provisionalMillis - (maxMillis - graceMillis) + rankStepMillis / 2) / rankStepMillis);
-        return Math.min(maxMillis, (rank > 0 ? all[(int) rank - 1] : provisionalMillis - graceMillis) + shiftMillis);
+        long nearestRank = (provisionalMillis - (maxMillis - graceMillis) + rankStepMillis / 2) / rankStepMillis;
+        long rank = Math.min(all.length, nearestRank);
+        long realMillis = rank > 0 ? all[(int) rank - 1] : provisionalMillis - graceMillis;
+        return Math.min(maxMillis, realMillis + shiftMillis);
     }
 }

@@ -33,7 +33,7 @@ public final class RawValue {
     private boolean isBeingRead;
     /** Whether the whole value is still in the read buffer. */
     private boolean inWindow;
-    /** Whether a listpack of the value may be in a {@link BacklenForm} that the target misreads. */
+    /** Whether a listpack is so long that releases may disagree on the length fields of its entries, so that it needs a conversion. */
     private boolean hasLongListpack;
 
     /** @param positionDescription describes the current value's position for messages */
@@ -56,12 +56,12 @@ public final class RawValue {
         startPosition = window.position();
         window.cost().reset();
         hasLongListpack = false;
-        skipper.skip(valueType);
+        skipper.skip(valueType); // also adds up window.cost(), and may set hasLongListpack
         inWindow = window.pinnedIndex() >= 0 && window.index() - window.pinnedIndex() == length();
         isBeingRead = false;
     }
 
-    /** Whether the cursor is inside the value. */
+    /** Whether {@link #scan} has begun and not ended, so that a failure is located within this value. */
     boolean isBeingRead() {
         return isBeingRead;
     }
@@ -83,12 +83,10 @@ public final class RawValue {
                 : snapshot.slice(startPosition, window.position());
     }
 
-    /** Where its bytes begin in the snapshot. */
     public long startPosition() {
         return startPosition;
     }
 
-    /** How many bytes it has in the snapshot. */
     long length() {
         return window.position() - startPosition;
     }
@@ -121,7 +119,7 @@ public final class RawValue {
         }
     }
 
-    /** As {@link ConvertedValue#slowRestoreBytes}, but for any type, and without reading the value again. */
+    /** Whether one RESTORE of it would block a server for long. The value may still be of a type that cannot be split. */
     public boolean mayBeSlowToRestore() {
         return window.cost().bytesIfWorthSplitting() > 0;
     }

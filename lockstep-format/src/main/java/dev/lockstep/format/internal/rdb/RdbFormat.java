@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * The RDB version in which a server writes snapshots and DUMP payloads. Redis counts up from 1, and Valkey's own versions begin at 80. A
  * server reads all older versions of the same product.
  *
- * @param backlenForm the form of the listpacks for a target. A source's may have either
+ * @param backlenForm how a target wants the length fields of listpack entries, on which releases disagree; unused for a source
  */
 public record RdbFormat(int version, BacklenForm backlenForm) {
 
@@ -86,7 +86,10 @@ public record RdbFormat(int version, BacklenForm backlenForm) {
 
     /** Whether a server that writes this version knows the types that another version introduced. */
     public boolean supports(RdbFormat since) {
-        return isValkey() == since.isValkey() ? since.version <= version : isValkey() && since.version <= LAST_COMMON;
+        if (isValkey() == since.isValkey()) {
+            return since.version <= version;
+        }
+        return isValkey() && since.version <= LAST_COMMON;
     }
 
     /**
@@ -97,7 +100,6 @@ public record RdbFormat(int version, BacklenForm backlenForm) {
         return supports(since) || (version == REDIS_8_12.version - 1 && since.equals(REDIS_8_12));
     }
 
-    /** Its releases and its number, for messages. */
     String describe() {
         return releases() + " (RDB version " + version + ")";
     }
@@ -114,7 +116,6 @@ public record RdbFormat(int version, BacklenForm backlenForm) {
                 };
     }
 
-    /** The first of {@link #releases}. */
     String firstRelease() {
         return switch (version) {
             case 7 -> "Redis 3.2";

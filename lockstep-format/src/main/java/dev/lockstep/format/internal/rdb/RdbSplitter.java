@@ -38,14 +38,10 @@ public final class RdbSplitter {
 
     public static final int DEFAULT_WINDOW_BYTES = 1 << 20;
 
-    /** Valkey's opcode for slots that are being imported. */
-    private static final int SLOT_IMPORT = 243;
-
-    /** Redis' opcode for the field names that hashes share. */
-    private static final int TEMPLATE = 242;
-
-    /** Valkey's opcode for an {@link EmbeddedCommand}. */
-    private static final int COMMAND = 242;
+    // Redis and Valkey use 242 and 243 differently.
+    private static final int REDIS_HASH_TEMPLATE = 242;
+    private static final int VALKEY_COMMAND = 242;
+    private static final int VALKEY_SLOT_IMPORT = 243;
 
     private static final int FIRST_OPCODE = 240;
     private static final int SLOT_INFO = 244;
@@ -60,15 +56,15 @@ public final class RdbSplitter {
     private static final int SELECT_DB = 254;
     private static final int EOF = 255;
 
-    /** A name is on the heap several times on its way to a target. */
+    /** A key's name is on the heap several times on its way to a target. */
     private static final int HEAP_BYTES_PER_KEY_BYTE = 8;
 
     private static final long MAX_KEY_BYTES =
             Math.min(1 << 30, Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_KEY_BYTE);
-    /** How much is kept of a longer name, for filters and messages. */
+    /** How much is kept of a name that exceeds {@link #MAX_KEY_BYTES}, for filters and messages. */
     private static final int KEY_PREFIX_BYTES = 4 << 10;
 
-    /** A longer name gets an array of its own, which is dropped afterwards. */
+    /** Up to this length, a name is copied into a reused buffer. A longer one gets an array of its own. */
     private static final int MAX_BUFFERED_KEY_BYTES = 64 << 10;
 
     private static final int MAX_AUX_TEXT_BYTES = 1024;
@@ -76,10 +72,7 @@ public final class RdbSplitter {
 
     private final SnapshotBytes snapshot;
     private final HashTemplates templates;
-    /**
-     * The read buffer. Its {@code pin()} keeps the bytes from the current position on in memory. {@code pinnedIndex()} is their start, or
-     * -1 if they did not fit.
-     */
+    /** The read buffer. {@code pin()} keeps the following bytes in it; {@code pinnedIndex()} is their start, or -1 if they do not fit. */
     private final RdbWindow window;
 
     private final RawValue value;
@@ -100,14 +93,10 @@ public final class RdbSplitter {
     private boolean keySeen;
 
     public RdbSplitter(SnapshotBytes snapshot) {
-        this(snapshot, DEFAULT_WINDOW_BYTES, true);
+        this(snapshot, DEFAULT_WINDOW_BYTES, /* verifiesChecksum= */ true);
     }
 
-    /**
-     * @param windowBytes the maximum size of the read buffer. A name or a value that does not fit must be read from the snapshot a
-     *     second time.
-     * @param verifiesChecksum whether to verify the checksum at the end
-     */
+    /** @param windowBytes the maximum size of the read buffer. A name or value that does not fit is read from the snapshot a second time */
     public RdbSplitter(SnapshotBytes snapshot, int windowBytes, boolean verifiesChecksum) {
         this.window = new RdbWindow(snapshot, windowBytes, verifiesChecksum);
         this.verifiesChecksum = verifiesChecksum;
@@ -137,7 +126,7 @@ public final class RdbSplitter {
             if (!headerRead) {
                 readHeader();
             }
-            item = advance();
+            item = readItem();
             return item;
         } catch (RdbDamageException e) {
             throw e.withLocation(describePosition());
@@ -169,7 +158,7 @@ public final class RdbSplitter {
         facts.setFormat(RdbFormat.ofMagic(window.data(), window.pinnedIndex()));
     }
 
-    private Item advance() throws IOException, InterruptedException {
+    private Item readItem() throws IOException, InterruptedException {
         expireAtMillis = -1;
         KeyAttributes attributes = KeyAttributes.NONE;
         while (true) {
@@ -201,7 +190,7 @@ public final class RdbSplitter {
                         return Item.KEY;
                     } else if (KeyAttributes.isAttributeOpcode(code, facts.format())) {
                         attributes = attributes.readNext(code, window, snapshot);
-                    } else if (code == COMMAND
+                    } else if (code == VALKEY_COMMAND
                             && allowsCommands
                             && facts.format().supports(EmbeddedCommand.SINCE)) {
                         command = EmbeddedCommand.skip(window, snapshot);
@@ -215,9 +204,9 @@ public final class RdbSplitter {
     }
 
     private void readVendorOpcode(int code, long position) throws IOException, InterruptedException {
-        if (code == SLOT_IMPORT && facts.format().isValkey()) {
+        if (code == VALKEY_SLOT_IMPORT && facts.format().isValkey()) {
             readSlotImport(position);
-        } else if (code == TEMPLATE && facts.format().mayContain(RdbType.HASH_TEMPLATE_ARRAY_REF.since())) {
+        } else if (code == REDIS_HASH_TEMPLATE && facts.format().mayContain(RdbType.HASH_TEMPLATE_ARRAY_REF.since())) {
             templates.skip(window);
         } else {
             throw unknownOpcode(code, position);
@@ -243,7 +232,7 @@ public final class RdbSplitter {
     private OperatorNeededException unknownOpcode(int code, long position) throws IOException, InterruptedException {
         String explanation = UnknownOpcodes.explain(code, facts.format());
         String location = describePosition();
-        if (code < FIRST_OPCODE) {
+        if (code < FIRST_OPCODE) { // an unknown type, so a key follows, which the message can name
             try {
                 readKey();
                 location = "before the " + databaseKey();
@@ -263,14 +252,15 @@ public final class RdbSplitter {
         window.pin();
         long length = window.skipString();
         RdbString next = spareKey;
-        if (window.pinnedIndex() < 0
-                || !next.readCopy(window.data(), window.pinnedIndex(), window.index(), MAX_BUFFERED_KEY_BYTES)) {
+        boolean isCopied = window.pinnedIndex() >= 0
+                && next.readCopy(window.data(), window.pinnedIndex(), window.index(), MAX_BUFFERED_KEY_BYTES);
+        if (!isCopied) { // a long name, which is read from the snapshot again
             DecodedString name = new LazyString.Encoded(snapshot, from, window.position()).decoded();
             next = RdbString.of(name.read(length <= MAX_KEY_BYTES ? (int) length : KEY_PREFIX_BYTES));
         }
         spareKey = key;
         key = next;
-        keyBytes = Math.max(length, next.length());
+        keyBytes = Math.max(length, next.length()); // length is 0 for a name that is stored as an integer
         keySeen = true;
     }
 
@@ -302,11 +292,12 @@ public final class RdbSplitter {
         if (name != null && value != null) {
             facts.addAuxField(name, value);
         }
+        // Redis records a running slot import in this field.
         if ("cluster-asm-task".equals(name) && value != null && value.contains(":import:")) {
             try {
                 facts.addSlotImport(SlotImport.ofRedisTask(value));
             } catch (IndexOutOfBoundsException | IllegalArgumentException e) {
-                // A server ignores it too. The import's end marker then forces a new full copy.
+                // A server ignores a malformed one too. The import's end marker then forces a new full copy.
             }
         }
     }

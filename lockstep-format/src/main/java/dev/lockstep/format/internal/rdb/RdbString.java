@@ -10,7 +10,11 @@ import java.util.Arrays;
  * valid only until the snapshot's reader advances. Not thread-safe.
  */
 public final class RdbString {
+    /* The first byte says how a string is stored. 0xc0 to 0xc2: a little-endian integer of 1, 2 or 4 bytes. 0xc3: the compressed length,
+     * the plain length, and LZF data. Otherwise it begins a length, which the raw bytes follow. A length has 1 byte if its top bits are
+     * 00, 2 bytes for 01, and 4 or 8 more bytes after 0x80 or 0x81. The content points into the caller's buffer, or else into scratch. */
 
+    static final int FIRST_INTEGER = 0xc0;
     static final int COMPRESSED = 0xc3;
     /** The most characters of a 32-bit number, with its sign. */
     private static final int MAX_INT_DIGITS = 11;
@@ -45,7 +49,6 @@ public final class RdbString {
         return Arrays.copyOfRange(data, from, from + length);
     }
 
-    /** The bytes, without a copy. */
     public ByteBuffer view() {
         return ByteBuffer.wrap(data, from, length);
     }
@@ -73,8 +76,7 @@ public final class RdbString {
         if (first > COMPRESSED) {
             throw new IllegalArgumentException("Invalid RDB string encoding: first byte is " + first);
         }
-        // The top two bits 11 mark a string that is stored as an integer.
-        if (first >>> 6 == 3) {
+        if (first >= FIRST_INTEGER) {
             decodeInteger(buffer, offset + 1, end);
         } else {
             data = buffer;
@@ -97,7 +99,7 @@ public final class RdbString {
         if (data != scratch) {
             byte[] original = data;
             int start = from;
-            reserve(length);
+            switchToScratch(length);
             System.arraycopy(original, start, scratch, 0, length);
         }
         return true;
@@ -108,8 +110,8 @@ public final class RdbString {
         for (int i = end - 2; i >= offset; i--) {
             number = number * 256 + Byte.toUnsignedInt(buffer[i]);
         }
-        reserve(MAX_INT_DIGITS);
-        int to = MAX_INT_DIGITS;
+        switchToScratch(MAX_INT_DIGITS);
+        int to = MAX_INT_DIGITS; // the digits are written backwards, at least one
         for (long rest = Math.abs(number); rest > 0 || to == MAX_INT_DIGITS; rest /= 10) {
             scratch[--to] = (byte) ('0' + rest % 10);
         }
@@ -129,7 +131,7 @@ public final class RdbString {
         }
         int start = lengthAt + lengthFieldBytes(buffer[lengthAt] & 0xff);
         if (plainLength <= Lzf.MAX_COMPRESSION_RATIO * (end - start)) {
-            reserve((int) plainLength);
+            switchToScratch((int) plainLength);
             length = (int) plainLength;
             if (Lzf.decompress(buffer, start, end, scratch, length)) {
                 return true;
@@ -139,7 +141,7 @@ public final class RdbString {
         throw Lzf.damage(plainLength);
     }
 
-    private void reserve(int bytes) {
+    private void switchToScratch(int bytes) {
         if (scratch.length < bytes) {
             scratch = new byte[Math.max(bytes, 2 * scratch.length)];
         }
@@ -153,7 +155,7 @@ public final class RdbString {
         if (first == COMPRESSED) {
             return decodeLength(header, 1 + lengthFieldBytes(header[1] & 0xff));
         }
-        return first >>> 6 == 3 ? 0 : decodeLength(header, 0);
+        return first >= FIRST_INTEGER ? 0 : decodeLength(header, 0);
     }
 
     private static int lengthFieldBytes(int first) {

@@ -88,7 +88,6 @@ public enum RdbType {
 
     private final int sinceVersion;
 
-    /** @param sinceVersion the first RDB version that has it */
     RdbType(int code, int sinceVersion, Family family, String description) {
         this.code = code;
         this.sinceVersion = sinceVersion;
@@ -96,15 +95,15 @@ public enum RdbType {
         this.description = description;
     }
 
-    /**
-     * Returns the encoding that a type byte denotes in an RDB version. Redis and Valkey use some bytes differently. Returns null if the
-     * byte is unknown.
-     */
+    /** The encoding that a type byte denotes in an RDB version; null if it is unknown. Redis and Valkey use some bytes differently. */
     static @Nullable RdbType of(int code, RdbFormat format) {
         RdbType type = (format.isValkey() ? OF_VALKEY : OF_REDIS)[code];
-        // In an older RDB version a new byte may mean something else: some builds of Redis 8.10 use 33 for rate limits.
-        boolean isRecent = type != null && (format.isValkey() || code >= ARRAY.code) && type != FUNCTION;
-        return type == null || (isRecent && !format.mayContain(type.since())) ? null : type;
+        if (type == null || type == FUNCTION) {
+            return type;
+        }
+        // An older version may use a recent byte otherwise: some builds of Redis 8.10 use 33 for rate limits.
+        boolean isRecent = format.isValkey() || code >= ARRAY.code;
+        return isRecent && !format.mayContain(type.since()) ? null : type;
     }
 
     /** The type behind a reply to TYPE, for the types that older servers lack altogether; null for any other reply. */

@@ -4,10 +4,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 
-/**
- * A buffer of bounded size that slides over a snapshot, to read lengths and skip values. Waits for bytes that have not
- * arrived. Not thread-safe.
- */
+/** A buffer of bounded size that slides over a snapshot, to read lengths and skip values. Waits for bytes to arrive. Not thread-safe. */
 final class RdbWindow {
 
     /* Two rules keep a corrupt snapshot from doing harm. No byte is interpreted before it is in the buffer: everything is read through
@@ -21,10 +18,7 @@ final class RdbWindow {
 
     private static final int MAX_VALUE_WINDOW_BYTES = 64 << 10;
 
-    /**
-     * Limits each read, because the JDK reads into the heap through a direct buffer of the same size, which it keeps for the thread's
-     * lifetime.
-     */
+    /** Limits each read, because the JDK reads through a direct buffer of the same size, which it keeps for the thread's lifetime. */
     private static final int READ_BYTES = 64 << 10;
 
     private final SnapshotBytes snapshot;
@@ -49,12 +43,11 @@ final class RdbWindow {
     private final RestoreCost cost = new RestoreCost();
     private LongListpackListener longListpackListener = (from, to) -> {};
 
-    /** Learns the bounds of each listpack that is long enough for its {@link BacklenForm} to matter. */
+    /** Learns the bounds of each skipped listpack that is so long that releases may disagree on its encoding ({@link BacklenForm}). */
     interface LongListpackListener {
         void onSkipped(long from, long to) throws IOException, InterruptedException;
     }
 
-    /** @param computesChecksum whether the checksum of all bytes is wanted */
     RdbWindow(SnapshotBytes snapshot, int size, boolean computesChecksum) {
         if (size < MIN_BYTES) {
             throw new IllegalArgumentException(
@@ -69,7 +62,8 @@ final class RdbWindow {
 
     /** Creates a window for reading a single value of the given length. */
     static RdbWindow over(SnapshotBytes value, long length) {
-        return new RdbWindow(value, (int) Math.min(MAX_VALUE_WINDOW_BYTES, MIN_BYTES + length), false);
+        int size = (int) Math.min(MAX_VALUE_WINDOW_BYTES, MIN_BYTES + length);
+        return new RdbWindow(value, size, /* computesChecksum= */ false);
     }
 
     /** The cursor's position in the snapshot. */
@@ -82,7 +76,7 @@ final class RdbWindow {
         return buffer;
     }
 
-    /** Adds up the strings that are skipped. */
+    /** Estimates the cost of a RESTORE from the strings that {@link #skipString} has passed since the caller reset it. */
     RestoreCost cost() {
         return cost;
     }
@@ -105,7 +99,7 @@ final class RdbWindow {
         return pin;
     }
 
-    /** The checksum of everything before the cursor. */
+    /** Extends the checksum to the cursor, and returns it. */
     long checksum() {
         checksum = Crc64.update(checksum, buffer, checksumIndex, cursor - checksumIndex);
         checksumIndex = cursor;
@@ -131,7 +125,7 @@ final class RdbWindow {
         return Integer.reverseBytes(view.getInt(cursor - 4));
     }
 
-    /** Reads a number of up to 64 bits in the RDB length encoding. */
+    /** Reads a number in the RDB length encoding: 6 bits in one byte, 14 bits in two, or 32 or 64 bits after the byte 0x80 or 0x81. */
     long readLength() throws IOException, InterruptedException {
         return readLength(readUnsignedByte());
     }
@@ -151,7 +145,7 @@ final class RdbWindow {
             cursor += 8;
             return view.getLong(cursor - 8);
         }
-        cursor--;
+        cursor--; // so that the message has the position of this byte
         throw corruption("invalid length encoding " + first);
     }
 
@@ -182,11 +176,11 @@ final class RdbWindow {
         int first = readUnsignedByte();
         long storedBytes;
         long decodedBytes;
-        if (first >>> 6 != 3) {
+        if (first < RdbString.FIRST_INTEGER) {
             storedBytes = requireNonNegative(readLength(first));
             decodedBytes = storedBytes;
         } else if (first < RdbString.COMPRESSED) {
-            storedBytes = 1L << (first & 0x3f);
+            storedBytes = 1L << (first - RdbString.FIRST_INTEGER);
             decodedBytes = 0;
         } else if (first == RdbString.COMPRESSED) {
             storedBytes = readCount();
@@ -238,11 +232,12 @@ final class RdbWindow {
         if (buffer.length - limit >= buffer.length / 2) {
             return;
         }
-        if (pin >= 0 && cursor - pin + bytes > buffer.length / 2 && buffer.length < maxBytes) {
+        int pinnedBytes = cursor - pin + bytes; // has a meaning only if there is a pin
+        if (pin >= 0 && pinnedBytes > buffer.length / 2 && buffer.length < maxBytes) {
             buffer = Arrays.copyOf(buffer, (int) Math.min(maxBytes, 2L * buffer.length));
             view = ByteBuffer.wrap(buffer);
         }
-        if (pin >= 0 && cursor - pin + bytes > buffer.length) {
+        if (pin >= 0 && pinnedBytes > buffer.length) {
             pin = -1;
         }
         int from = pin >= 0 ? pin : cursor;
@@ -250,7 +245,7 @@ final class RdbWindow {
             return;
         }
         if (computesChecksum) {
-            checksum();
+            checksum(); // takes in the bytes before they are discarded
         }
         System.arraycopy(buffer, from, buffer, 0, limit - from);
         base += from;

@@ -28,10 +28,7 @@ public final class RestorePayload {
     private boolean typeWritten;
     private boolean done;
 
-    /**
-     * @param from where the value begins in the snapshot
-     * @param to where it ends
-     */
+    /** For the value between these positions of the snapshot. */
     RestorePayload(SnapshotBytes snapshot, RestoreEncoding encoding, long from, long to) {
         this.snapshot = snapshot;
         this.encoding = encoding;

@@ -62,7 +62,7 @@ public final class SnapshotMetadata {
         importRecordsEnd = end;
     }
 
-    /** The position of Valkey's records of those imports, which are adjacent; 0 if there are none. */
+    /** Valkey describes those imports in adjacent records of the snapshot. This is where they begin; 0 if there are none. */
     public long importRecordsStart() {
         return importRecordsStart;
     }

@@ -21,21 +21,19 @@ final class StreamBody implements PayloadBody {
 
     private final StoredValue value;
     private final List<Edit> edits;
-    /** The information that the conversion drops. */
     private final Set<Loss> losses = EnumSet.noneOf(Loss.class);
-
     private final long length;
 
     /** @param nodeEdits further edits, within the nodes that hold the messages */
     static StreamBody whole(StoredValue value, RdbType targetType, List<Edit> nodeEdits)
             throws IOException, InterruptedException, RetryLaterException {
-        return new StreamBody(value, targetType, true, nodeEdits);
+        return new StreamBody(value, targetType, /* withMessages= */ true, nodeEdits);
     }
 
     /** Converts only the consumer groups, with their consumers and pending entries. The result is a stream without messages. */
     static StreamBody withoutMessages(StoredValue value, RdbType targetType)
             throws IOException, InterruptedException, RetryLaterException {
-        return new StreamBody(value, targetType, false, List.of());
+        return new StreamBody(value, targetType, /* withMessages= */ false, List.of());
     }
 
     private StreamBody(StoredValue value, RdbType targetType, boolean withMessages, List<Edit> nodeEdits)
@@ -43,7 +41,7 @@ final class StreamBody implements PayloadBody {
         this.value = value;
         this.edits = new ArrayList<>(nodeEdits);
         StreamScanner scanner = new StreamScanner(value.open(), /* recordsParts= */ true);
-        scanner.skip(value.type());
+        scanner.skip(value.type()); // finds the parts: the byte ranges that only some encodings have
         if (!scanner.hasRecordedAll()) {
             throw new OperatorNeededException("the stream has too many consumer groups and consumers for Lockstep to"
                     + " convert it to " + targetType
@@ -51,27 +49,16 @@ final class StreamBody implements PayloadBody {
         }
         long start = withMessages ? 0 : scanner.groupsPosition();
         if (!withMessages) {
-            // Write the header of an empty stream: no nodes, length 0 and last ID 0-0 (4 zeros). From STREAM_2 on, add
-            // the first and the highest deleted ID (4 more zeros), and the count of added entries. That count is made
-            // huge, because a server may refuse a group that has read more entries than were added. A final XSETID
-            // sets the real count.
-            edits.add(new Edit(0, start, out -> {
-                out.writeZeros(targetType.isAtLeast(RdbType.STREAM_2) ? 8 : 4);
-                if (targetType.isAtLeast(RdbType.STREAM_2)) {
-                    out.writeLength(value.type().isAtLeast(RdbType.STREAM_2) ? 1L << 62 : 0);
-                }
-            }));
+            edits.add(new Edit(0, start, out -> writeEmptyHeader(out, targetType)));
         }
         for (StreamScanner.Part part : scanner.parts()) {
             if (part.from() < start) {
                 continue;
             }
-            // Remove the fields that the target's encoding lacks. The only field that may have to be inserted is a
-            // group's count of entries read.
             if (!targetType.isAtLeast(part.since())) {
-                edits.add(new Edit(part.from(), part.to(), Edit.NOTHING));
+                edits.add(new Edit(part.from(), part.to(), Edit.NOTHING)); // the target's encoding lacks this part
             } else if (!value.type().isAtLeast(part.since())) {
-                // -1 is unknown, so the server estimates it
+                // The value lacks it, which can only be a group's count of entries read. -1 makes a server estimate it.
                 edits.add(new Edit(part.from(), part.to(), out -> out.writeLength(-1)));
             }
         }
@@ -87,6 +74,17 @@ final class StreamBody implements PayloadBody {
         this.length = counted.length();
     }
 
+    private void writeEmptyHeader(PayloadOutput out, RdbType targetType)
+            throws InterruptedException, RetryLaterException {
+        out.writeZeros(4); // no nodes, length 0, and the last ID 0-0
+        if (targetType.isAtLeast(RdbType.STREAM_2)) {
+            out.writeZeros(4); // the first and the highest deleted ID
+            // The count of added entries is huge until a final XSETID, because a server may refuse a group that has
+            // read more entries than were added.
+            out.writeLength(value.type().isAtLeast(RdbType.STREAM_2) ? 1L << 62 : 0);
+        }
+    }
+
     /**
      * Gives a group's released entries to a placeholder consumer, because older servers require a consumer for each pending entry. The
      * entries' IDs are stored after the last consumer, in the same layout as a consumer's IDs. So it is enough to insert a name and
@@ -98,7 +96,7 @@ final class StreamBody implements PayloadBody {
         edits.add(new Edit(released.idsPosition(), released.idsPosition(), out -> {
             out.writeLength(Loss.STAND_IN_CONSUMER.length());
             out.writeBytes(Loss.STAND_IN_CONSUMER.getBytes(US_ASCII));
-            out.writeLongLE(0);
+            out.writeLongLE(0); // when it was last seen
             if (targetType.isAtLeast(RdbType.STREAM_3)) {
                 out.writeLongLE(-1); // never active
             }

@@ -44,8 +44,8 @@ final class StreamScanner {
     /** Advances the window's cursor past the stream. */
     void skip(RdbType type) throws IOException, InterruptedException {
         for (long nodes = window.readCount(); nodes > 0; nodes--) {
-            window.skipString();
-            window.skipListpack();
+            window.skipString(); // the node's first ID
+            window.skipListpack(); // its messages
         }
         skipNumbers(3); // the length and the last ID
         if (type.isAtLeast(RdbType.STREAM_2)) {
@@ -74,25 +74,26 @@ final class StreamScanner {
         // In an older encoding the part is empty, and marks where a conversion can insert the count.
         recordPart(entriesReadFrom, RdbType.STREAM_2);
         for (long pending = window.readCount(); pending > 0; pending--) {
-            window.skip(ID_BYTES + TIME_BYTES);
-            window.readLength();
+            window.skip(ID_BYTES + TIME_BYTES); // the entry, and when it was delivered
+            window.readLength(); // how often
         }
         long countFrom = window.position();
         long consumers = window.readCount();
         long countTo = window.position();
         for (long left = consumers; left > 0; left--) {
-            window.skipString();
-            window.skip(TIME_BYTES);
+            window.skipString(); // the consumer's name
+            window.skip(TIME_BYTES); // when it was last seen
             if (type.isAtLeast(RdbType.STREAM_3)) {
                 window.skip(TIME_BYTES); // when the consumer was last active
                 recordPart(window.position() - TIME_BYTES, RdbType.STREAM_3);
             }
-            skipIds();
+            skipIds(); // its pending entries
         }
         if (type.isAtLeast(RdbType.STREAM_5)) {
             long from = window.position();
-            if (skipIds() == 0) {
-                recordPart(from, RdbType.STREAM_5);
+            long releasedIds = skipIds();
+            if (releasedIds == 0) {
+                recordPart(from, RdbType.STREAM_5); // an empty list can simply be cut out
             } else if (recordsParts && hasRecordedAll()) {
                 released.add(new Released(countFrom, countTo, consumers, from));
             }
@@ -109,17 +110,17 @@ final class StreamScanner {
 
     /** Skips the per-producer message IDs with which a stream detects duplicates (Redis 8.6). */
     private void skipDuplicateIds() throws IOException, InterruptedException {
-        skipNumbers(2);
-        for (long left = window.readCount(); left > 0; left--) {
-            window.skipString();
+        skipNumbers(2); // the limits
+        for (long producers = window.readCount(); producers > 0; producers--) {
+            window.skipString(); // the producer's name
             long messages = window.readCount();
             duplicateIds |= messages > 0;
             for (; messages > 0; messages--) {
-                window.skipString();
-                skipNumbers(2);
+                window.skipString(); // the producer's ID for the message
+                skipNumbers(2); // the ID of its entry
             }
         }
-        skipNumbers(2);
+        skipNumbers(2); // the statistics
     }
 
     /** Skips numbers that may use all 64 bits. */

@@ -110,7 +110,7 @@ final class ValueCommands {
                     PackedCursor.listpack(LazyString.read(window, value.bytes()).bytes()));
         }
         window.readLength(); // the length
-        addArgument(id(window.readLength(), window.readLength()));
+        addArgument(id(window.readLength(), window.readLength())); // the last ID, for the final XSETID
         if (hasCounters) {
             id(window.readLength(), window.readLength()); // skips the first ID, which the server derives itself
             addArgument(ascii("MAXDELETEDID"));
@@ -122,24 +122,24 @@ final class ValueCommands {
     }
 
     /**
-     * Emits an XADD for each message in one listpack node of a stream. A node begins with two counts, the field names of its first message
-     * and a terminator. Message IDs are stored as differences to the node's ID.
+     * Emits an XADD for each message in one listpack node of a stream. A message stores its ID as a difference to the node's, and omits its
+     * field names if they are those of the node's first message.
      */
     private void addStreamNode(long millis, long sequence, PackedCursor node)
             throws InterruptedException, RetryLaterException {
-        node.next();
-        node.next();
-        List<byte[]> masterFields = new ArrayList<>();
+        node.next(); // the count of messages
+        node.next(); // the count of deleted ones
+        List<byte[]> firstFields = new ArrayList<>();
         for (long left = node.nextNumber(); left > 0; left--) {
-            masterFields.add(node.next());
+            firstFields.add(node.next());
         }
-        node.next();
+        node.next(); // the terminator
         while (node.hasNext()) {
             long flags = node.nextNumber();
             List<byte[]> message = new ArrayList<>();
             message.add(id(millis + node.nextNumber(), sequence + node.nextNumber()));
             if ((flags & FLAG_SAME_FIELDS) != 0) {
-                for (byte[] field : masterFields) {
+                for (byte[] field : firstFields) {
                     message.add(field);
                     message.add(node.next());
                 }
@@ -165,6 +165,7 @@ final class ValueCommands {
         pendingBytes += argument.length;
     }
 
+    /** Emits the command with the key and the pending arguments, if there are any, and then the pending expiry commands. */
     private void send(String name) throws InterruptedException, RetryLaterException {
         if (!pendingArguments.isEmpty()) {
             List<byte[]> args = new ArrayList<>(List.of(ascii(name), key));

@@ -94,10 +94,10 @@ public final class ValueSize {
         RdbWindow window = value.open();
         long bytes = 0;
         for (long left = window.readCount(); left > 0; left--) {
-            window.skipString();
+            window.skipString(); // the node's first ID
             bytes += length(LazyString.read(window, value.bytes()));
         }
-        long entries = Math.min(bytes, window.readLength());
+        long entries = Math.min(bytes, window.readLength()); // a corrupt count cannot prolong the loop
         for (long i = 0; i < entries; i++) {
             receiver.onElement(0, new StringSize(bytes / entries, false), StringSize.NONE);
         }

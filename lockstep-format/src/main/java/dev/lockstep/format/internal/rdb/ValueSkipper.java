@@ -107,15 +107,15 @@ final class ValueSkipper {
 
     private void skipArray() throws IOException, InterruptedException {
         long elements = window.readCount();
-        if (window.readLength() == 1) {
-            window.readLength(); // where ARINSERT goes on
+        if (window.readLength() == 1) { // whether the position of the next ARINSERT follows
+            window.readLength();
         }
         for (; elements > 0; elements--) {
-            window.readLength();
+            window.readLength(); // the element's index
             long tag = window.readLength();
             if (tag == 1 || tag == 2) { // an integer or a float
                 window.skip(8);
-            } else if (tag == 0 || tag == 3) {
+            } else if (tag == 0 || tag == 3) { // a string
                 window.skipString();
             } else {
                 throw new RdbDamageException("unknown array element type " + tag + " before byte " + window.position());
