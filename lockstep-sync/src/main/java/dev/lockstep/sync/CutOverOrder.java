@@ -23,9 +23,8 @@ import java.util.function.Consumer;
  * OrderedCutOver result = CutOverOrder.to(Deployment.parse("redis-cluster://10.1.0.1")).listener(listener).give();
  * }</pre>
  *
- * <p>{@code lockstep sync} accepts such orders, and so does a {@link Sync} after {@link Sync#acceptOrders}. A successful cut-over closes the
- * source to writes, and leaves a
- * mark in the target that keeps later copies from starting: see {@link SyncSettings#overwriteCutOver}.
+ * <p>{@code lockstep sync} accepts such orders, and so does a {@link Sync} after {@link Sync#acceptOrders}. A successful cut-over closes
+ * the source to writes, and leaves a mark in the target that keeps later copies from starting: see {@link SyncSettings#overwriteCutOver}.
  */
 public final class CutOverOrder {
 

@@ -133,9 +133,9 @@ public final class Load {
     }
 
     /**
-     * Refuses, before it changes anything, data that may not fit into the target's {@code maxmemory}, and a target that hides that limit.
-     * If not set, that holds for a load that first deletes keys of the target; any other only warns. Data that cannot fit is refused in
-     * either case. {@link #ignoreTargetMemory} overrides it.
+     * Whether the load refuses to start if it is uncertain that the data fit into the target's {@code maxmemory}, as when the target hides
+     * that limit. If not set, only a load that first deletes keys of the target refuses then, and any other warns. Data that certainly do
+     * not fit are always refused, except with {@link #ignoreTargetMemory}, which overrides this setting.
      */
     public Load requireFit(boolean require) {
         return new Load(source, target, options, loadOptions.requiringFit(require), listener);

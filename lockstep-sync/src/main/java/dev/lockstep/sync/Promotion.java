@@ -23,9 +23,9 @@ import java.util.stream.Stream;
  * PromotionResult result = Promotion.of(Deployment.parse("redis-cluster://10.1.0.1")).run(System.out::println);
  * }</pre>
  *
- * <p>A running {@link Sync} that {@linkplain Sync#acceptOrders accepts orders} first applies its spool, and then fails with a
- * {@link SyncException}. One that has died or hangs is fenced. The target gets its true expiry times, and the same mark as after a
- * {@link CutOverOrder}.
+ * <p>A running {@link Sync} that {@linkplain Sync#acceptOrders accepts orders} first applies its spool (the writes that it has buffered on
+ * disk), and then fails with a {@link SyncException}. One that has died or hangs is fenced, so that it can no longer write. Expiry times
+ * that the copy has postponed are set to their true values. As after a {@link CutOverOrder}, a mark in the target keeps later copies out.
  */
 public final class Promotion {
 
@@ -40,7 +40,13 @@ public final class Promotion {
     /** Creates the promotion of a copy's target. */
     public static Promotion of(Deployment target) {
         CutOverOrder.requireNoDatabase(target);
-        return new Promotion(target, new Options(MetadataKeys.UNNAMED, false, false, false, List.of()));
+        Options defaults = new Options(
+                MetadataKeys.UNNAMED,
+                /* isDryRun= */ false,
+                /* acceptsIncomplete= */ false,
+                /* ignoresLiveSource= */ false,
+                /* spools= */ List.of());
+        return new Promotion(target, defaults);
     }
 
     /** Chooses one of the copies that share the target by its {@link SyncSettings#copyName}. */

@@ -57,7 +57,7 @@ public final class Restore {
 
     /** Starts choosing a moment with advanced options. */
     public static Choice from(Path folder) {
-        return new Choice(folder, 0, false);
+        return new Choice(folder, /* occurrence= */ 0, /* salvages= */ false);
     }
 
     /** The options for choosing a moment. Immutable. */

@@ -26,7 +26,8 @@ import java.util.function.Consumer;
  * }</pre>
  *
  * <p>Nothing else may write to the target meanwhile, except for other {@link SyncSettings#copyName named copies}. If the process is
- * killed, at any moment, the same copy resumes when it is started again. Its spool folder spares it a full copy. Thread-safe.
+ * killed, at any moment, the same copy resumes when it is started again. The {@linkplain SyncSettings#spool spool folder}, which buffers
+ * the source's writes, spares it a full copy. Thread-safe.
  */
 public final class Sync implements AutoCloseable {
     private static final Clocks CLOCKS = new Clocks(System::nanoTime, System::currentTimeMillis);
@@ -34,7 +35,7 @@ public final class Sync implements AutoCloseable {
     private final long startNanos;
     private final RunningCopy copy;
 
-    /** Whether the caller's most recent wait was a successful {@link #awaitInStep}. */
+    /** Whether the caller's most recent wait was a successful {@link #awaitInStep}, so that {@link #close} finishes the copy. */
     private volatile boolean caughtUp;
 
     /** Names the source of a copy. {@link From#to} names the target. */
@@ -103,7 +104,7 @@ public final class Sync implements AutoCloseable {
      *
      * <p>A key-by-key copy, which reads changed keys instead of using PSYNC, has no such offsets. There this call requests a catch-up, and
      * waits until the changes made before the request are copied. After a timeout, the next call reuses the request, so that polling
-     * succeeds. A request that completed between the two calls counts only if {@code timeout} is less than a second.
+     * succeeds. If the request has completed in between, it counts only for a poll: a call whose {@code timeout} is less than a second.
      *
      * @return false on timeout
      * @throws SyncException if the copy has ended; the message says why

@@ -19,7 +19,7 @@ public final class SyncException extends RuntimeException implements Message.Car
     }
 
     public SyncException(String message, @Nullable Throwable cause) {
-        // The internal exception only carries the flag. As a cause it would repeat the message.
+        // A SourceLostDataException only sets the flag below. Kept as the cause, it would repeat the message.
         super(message, cause instanceof SourceLostDataException ? null : cause);
         this.sourceLostData = cause instanceof SourceLostDataException
                 || (cause instanceof SyncException syncCause && syncCause.sourceLostData);

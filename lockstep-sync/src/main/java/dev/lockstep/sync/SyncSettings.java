@@ -81,8 +81,8 @@ public final class SyncSettings {
     }
 
     /**
-     * Whether a new copy and a cut-over are refused if the source has keys, but the patterns and databases select none of them, and whether
-     * an empty source is refused if it would replace the target's keys. On if not set.
+     * Guards against copying nothing by mistake; on if not set. A new copy and a cut-over are then refused if the patterns and databases
+     * select none of the source's keys. An empty source is refused if it would replace the target's keys.
      */
     public SyncSettings failOnEmpty(boolean fail) {
         return with(next -> next.failsOnEmpty = fail);

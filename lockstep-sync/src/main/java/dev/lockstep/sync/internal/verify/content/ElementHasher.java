@@ -6,8 +6,8 @@ import dev.lockstep.sync.verify.Part;
 import java.nio.ByteBuffer;
 
 /**
- * Hashes the elements of a value as they arrive, each in one or more pieces. An element has a name (field, member or position) and a body
- * (value, score or bytes). Not thread-safe.
+ * Hashes the elements of a value as they arrive. {@code name(a).body(b).end(part)} hashes one element; both may come in several pieces.
+ * Each piece is hashed with its length, so that "ab", "c" differs from "a", "bc". Not thread-safe.
  */
 public final class ElementHasher {
 
@@ -60,11 +60,7 @@ public final class ElementHasher {
         sink.setDeliveryCount(count);
     }
 
-    /**
-     * Completes the element, and passes its hashes to the sink.
-     *
-     * @param part the part of the key's content that it belongs to, such as the value or a stream's groups
-     */
+    /** Completes an element of this part (such as the value, or a stream's groups), and passes its hashes to the sink. */
     public void end(Part part) {
         if (!positioned) {
             name.finish();

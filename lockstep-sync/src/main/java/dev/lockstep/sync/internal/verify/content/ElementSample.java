@@ -32,7 +32,7 @@ public final class ElementSample implements ElementSink {
     private int size;
     private boolean full;
 
-    /** @param buckets those whose elements are wanted */
+    /** @param buckets the hash buckets whose elements are kept */
     public ElementSample(BitSet buckets) {
         this.buckets = buckets;
     }
@@ -60,7 +60,6 @@ public final class ElementSample implements ElementSink {
         return elements.getOrDefault(part, Map.of());
     }
 
-    /** How a part of the source's value compares to the target's. */
     public static Comparison compare(ElementSample source, ElementSample target, Part part) {
         Map<Name, Body> atSource = source.of(part);
         Map<Name, Body> atTarget = target.of(part);

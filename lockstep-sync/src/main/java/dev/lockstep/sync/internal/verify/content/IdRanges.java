@@ -38,7 +38,7 @@ final class IdRanges {
             new ArrayList<>(List.of(new Range(BigInteger.ZERO, HIGHEST, BigInteger.ZERO)));
     private @Nullable String highestExpectedId;
 
-    /** Notes the highest ID that is expected. Higher ones are read too, but their range is not cut. */
+    /** Notes the expected last ID, so that the range up to there can be split. The last piece still includes any higher IDs. */
     void expectUpTo(String id) {
         highestExpectedId = id;
     }
@@ -59,19 +59,19 @@ final class IdRanges {
      */
     List<Range> take(long pagesLeft, int maxRanges) {
         List<Range> nextRanges = unreadRanges.subList(0, Math.min(maxRanges, unreadRanges.size()));
-        // Ranges of half a page seldom need another round.
-        int pieces = (int) Math.max(1, Math.min(maxRanges, 2 * pagesLeft) / Math.max(1, nextRanges.size()));
+        // Aim at two pieces per page, since a piece of half a page seldom overflows and needs another round trip.
+        long totalPieces = Math.min(maxRanges, 2 * pagesLeft);
+        int pieces = (int) Math.max(1, totalPieces / Math.max(1, nextRanges.size()));
         List<Range> taken = new ArrayList<>();
         nextRanges.forEach(range -> split(range, pieces, taken));
-        nextRanges.clear();
+        nextRanges.clear(); // removes them from unreadRanges
         return taken;
     }
 
     private void split(Range range, int pieces, List<Range> into) {
         BigInteger from = range.from();
         if (pieces > 1 && highestExpectedId != null) {
-            // The width is capped at that of the previous page. Otherwise, if the IDs have a long gap, almost all
-            // pieces would be empty.
+            // No piece is wider than the previous page, or a long gap in the IDs would leave almost all empty.
             BigInteger width = range.to()
                     .min(parseId(highestExpectedId))
                     .subtract(from)

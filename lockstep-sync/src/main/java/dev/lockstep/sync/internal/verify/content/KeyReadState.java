@@ -59,6 +59,7 @@ public final class KeyReadState<E extends ElementSink> {
     /** The number of deduplicating scans; 0 until they have begun. */
     private int partitionCount;
 
+    /** Whether the value has an unknown type, which only DUMP can read, and is too large for that. */
     private boolean isTooLarge;
 
     private KeyReadState(byte[] key, HashKey hashKey, Function<HashKey, E> sinkFactory, boolean withValue) {
@@ -88,12 +89,7 @@ public final class KeyReadState<E extends ElementSink> {
         return key;
     }
 
-    /**
-     * Returns the next commands; empty when everything was read. Call it only after the previous commands were answered.
-     *
-     * @param traits the commands that the server supports
-     * @param budget how much of the value may be requested in one round trip
-     */
+    /** Returns the next commands; empty when everything was read. Call it only after the previous commands were answered. */
     List<ReadCommand> nextCommands(ServerTraits traits, ReadBudget budget) {
         // Step 1: the type. A TTL is read here too, between two readings of the server's clock.
         if (type == null) {
@@ -114,7 +110,7 @@ public final class KeyReadState<E extends ElementSink> {
         // Step 3: the value, page by page.
         List<ReadCommand> commands = new ArrayList<>(2);
         if (content == null) {
-            content = newContentReader(type, traits, elements);
+            content = startReading(type, traits, elements); // may find that it is too large
             // Directly before the first page, so that no write comes between the expiry and a small value.
             if (!usesRelativeExpiry) {
                 commands.add(expiryCommand("PEXPIRETIME"));
@@ -127,7 +123,8 @@ public final class KeyReadState<E extends ElementSink> {
         if (!commands.isEmpty()) {
             return Collections.unmodifiableList(commands);
         }
-        // A hash whose fields have all expired exists until the server deletes it, which a paused server cannot.
+        // The value has been read. A hash without fields counts as absent: they have all expired, but a server whose
+        // writes are paused cannot delete it.
         if (type.equals("hash") && content.elementsRead == 0) {
             type = KeyState.NONE;
             return List.of();
@@ -135,7 +132,7 @@ public final class KeyReadState<E extends ElementSink> {
         // Step 4, if needed: the deduplicating scans.
         if (partitionCount == 0 && content.mayHaveDuplicates()) {
             partitionCount = (int) Math.min(Integer.MAX_VALUE, 1 + length / ELEMENTS_PER_PARTITION);
-            elements = sinkFactory.apply(hashKey);
+            elements = sinkFactory.apply(hashKey); // discards the first scan
             return readNextPartition(traits, budget);
         }
         if (partition + 1 < partitionCount) {
@@ -150,13 +147,13 @@ public final class KeyReadState<E extends ElementSink> {
     }
 
     private List<ReadCommand> readNextPartition(ServerTraits traits, ReadBudget budget) {
-        content = newContentReader(
-                String.valueOf(type), traits, new DeduplicatingSink(elements, partition, partitionCount));
+        ElementSink deduplicated = new DeduplicatingSink(elements, partition, partitionCount);
+        content = startReading(String.valueOf(type), traits, deduplicated);
         return content.nextCommands(budget);
     }
 
     private List<ReadCommand> sizeCommands(String typeName) {
-        length = 1;
+        length = 1; // for a type that has no length command
         bytes = 0;
         List<ReadCommand> commands = new ArrayList<>();
         String command = LENGTH_COMMAND_BY_TYPE.get(typeName);
@@ -167,7 +164,7 @@ public final class KeyReadState<E extends ElementSink> {
         return commands;
     }
 
-    private ContentReader newContentReader(String typeName, ServerTraits traits, ElementSink sink) {
+    private ContentReader startReading(String typeName, ServerTraits traits, ElementSink sink) {
         ContentSize size = ContentSize.of(length, bytes);
         ElementHasher hasher = new ElementHasher(hashKey, sink);
         return switch (typeName) {
@@ -234,7 +231,7 @@ public final class KeyReadState<E extends ElementSink> {
         return readAtMillis;
     }
 
-    /** False if the key kept changing its type or its node, or is too large to compare. */
+    /** False if the caller gave up after a restart, because the key kept changing its type, or if it is too large to compare. */
     boolean isComplete() {
         return type != null && !isTooLarge;
     }
@@ -242,6 +239,6 @@ public final class KeyReadState<E extends ElementSink> {
     /** Marks the key as absent, because this side lacks its database. */
     void markAbsent() {
         type = KeyState.NONE;
-        readAtMillis = Long.MIN_VALUE;
+        readAtMillis = Long.MIN_VALUE; // so that no expiry can explain the absence
     }
 }

@@ -10,10 +10,8 @@ import java.util.Set;
  * The state of one key at the source or the target of a comparison: its type, its expiry time and a digest of its value.
  *
  * @param type the reply to TYPE; {@code none} if there is no such key
- * @param content the digest of its value
  * @param readAtMillis the server's time at the read
  * @param isComplete false if the key kept changing during the read, or is too large to compare
- * @param size the approximate size of its value
  */
 public record KeyState(
         String type, Expiry expiry, ValueDigest content, long readAtMillis, boolean isComplete, ContentSize size) {
@@ -24,7 +22,7 @@ public record KeyState(
         return type.equals(NONE);
     }
 
-    /** Whether these readings fail to show that the two sides of a key are equal. */
+    /** Whether the two sides differ, or one could not be read completely. */
     public static boolean mayDiffer(KeyState source, KeyState target) {
         return !source.isComplete
                 || !target.isComplete
@@ -66,20 +64,21 @@ public record KeyState(
         return kinds;
     }
 
-    /** The differences of a stream that even a replica of the source would show. */
+    /** The kinds of difference to ignore in these two streams, because even a replica of the source would show them. */
     private static Set<Difference.Kind> notReplicated(ValueDigest source, ValueDigest target) {
         EnumSet<Difference.Kind> kinds = EnumSet.noneOf(Difference.Kind.class);
-        // The two sides know entries-read for different groups, so the counts cannot be compared.
+        // Replicas of a 7.0 server lose entries-read. COUNTED says for which groups a side knows it.
         if (!source.sameAs(target, Part.COUNTED)) {
-            kinds.add(Difference.Kind.READ_COUNT); // replicas of a 7.0 server lose entries-read
+            kinds.add(Difference.Kind.READ_COUNT);
         }
+        // A read that finds nothing creates a consumer only at the source. PENDING reports a missing one with entries.
         if (source.consumers().hasEachConsumerOf(target.consumers())) {
-            // The target only lacks consumers. If such a consumer has pending entries, PENDING reports them.
             kinds.add(Difference.Kind.CONSUMER);
         }
-        // The pending entries have the same owners, and only the source's delivery counts may be higher.
+        // A consumer that rereads its own pending entries raises their delivery counts only at the source. OWNER is the
+        // pending entries without those counts.
         if (source.sameAs(target, Part.OWNER) && source.consumers().hasEachDeliveryOf(target.consumers())) {
-            kinds.add(Difference.Kind.PENDING); // a consumer has read its own pending entries again
+            kinds.add(Difference.Kind.PENDING);
         }
         return kinds;
     }

@@ -26,11 +26,11 @@ final class OrderedContentReader extends ContentReader {
     }
 
     static OrderedContentReader ofList(byte[] key, ContentSize size, ElementHasher hasher) {
-        return new OrderedContentReader(key, false, size, hasher);
+        return new OrderedContentReader(key, /* sortedSet= */ false, size, hasher);
     }
 
     static OrderedContentReader ofSortedSet(byte[] key, ContentSize size, ElementHasher hasher) {
-        return new OrderedContentReader(key, true, size, hasher);
+        return new OrderedContentReader(key, /* sortedSet= */ true, size, hasher);
     }
 
     @Override
@@ -38,7 +38,7 @@ final class OrderedContentReader extends ContentReader {
         if (!hasMore) {
             return List.of();
         }
-        hasMore = false; // unless the last page is full
+        hasMore = false; // onElement sets it again if the last page is full
         ContentSize size = size();
         if (nextRank == 0 && size.isSmall()) {
             return List.of(range(0, -1, size));

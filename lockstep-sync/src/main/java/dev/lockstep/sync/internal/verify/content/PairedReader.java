@@ -26,10 +26,9 @@ public record PairedReader(
     public record Both<T>(T source, T target) {}
 
     public List<Both<KeyState>> readStates(List<byte[]> keys) throws InterruptedException {
-        List<Both<KeyState>> states = join(
-                threads.submit(() ->
-                        target.readStates(keys.stream().map(map::targetName).toList())),
-                source.readStates(keys));
+        Future<List<KeyState>> atTarget = threads.submit(
+                () -> target.readStates(keys.stream().map(map::targetName).toList()));
+        List<Both<KeyState>> states = join(atTarget, source.readStates(keys));
         if (!merged.isEmpty()) {
             hideKeysOfMerged(keys, states);
         }

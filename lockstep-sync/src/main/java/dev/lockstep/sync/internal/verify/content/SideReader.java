@@ -42,10 +42,7 @@ public final class SideReader {
     /** The random key of the hash function; not a Redis key. */
     private final HashKey hashKey;
 
-    /**
-     * A moving average of the size of a string's first GETRANGE reply. It is the estimate for the next strings, whose lengths are not
-     * queried.
-     */
+    /** A moving average of the size of a string's first page. It is the estimate for the next strings, whose lengths are not queried. */
     private volatile long expectedStringBytes = StringContentReader.FIRST_BYTES;
 
     /**
@@ -109,8 +106,7 @@ public final class SideReader {
                     reading.size()));
             if (reading.type().equals("string")) {
                 strings++;
-                // For a string, elementsRead() counts bytes.
-                bytes += Math.min(reading.elementsRead(), StringContentReader.FIRST_BYTES);
+                bytes += Math.min(reading.elementsRead(), StringContentReader.FIRST_BYTES); // its elements are bytes
             }
         }
         expectedStringBytes =
@@ -123,7 +119,7 @@ public final class SideReader {
         List<KeyReadState<ElementSink>> readings = new ArrayList<>(keys.size());
         keys.forEach(key -> readings.add(KeyReadState.ofPresence(key, hashKey)));
         List<byte[]> missing = new ArrayList<>();
-        for (KeyReadState<ElementSink> reading : read(readings)) {
+        for (KeyReadState<ElementSink> reading : readAll(readings)) {
             if (reading.isAbsent()) {
                 missing.add(reading.key());
             }
@@ -142,11 +138,11 @@ public final class SideReader {
             throws InterruptedException {
         List<KeyReadState<E>> readings = new ArrayList<>(keys.size());
         keys.forEach(key -> readings.add(KeyReadState.of(key, hashKey, sinks)));
-        return read(readings);
+        return readAll(readings);
     }
 
     @SuppressWarnings("unchecked") // a fresh reading is of the same kind
-    private <E extends ElementSink> List<KeyReadState<E>> read(List<KeyReadState<E>> readings)
+    private <E extends ElementSink> List<KeyReadState<E>> readAll(List<KeyReadState<E>> readings)
             throws InterruptedException {
         if (!side.hasDatabase(database)) {
             readings.forEach(KeyReadState::markAbsent);
@@ -185,10 +181,7 @@ public final class SideReader {
         for (int i = 0; i < unfinished.size() && bytesLeft > 0; i++) {
             Pending pending = unfinished.get(i);
             try {
-                Redirect redirect = pending.redirect;
-                NodeAddress redirectAddress = redirect == null ? null : redirect.address();
-                NodeAddress owner =
-                        redirectAddress == null ? side.route(pending.reading.key()) : side.translated(redirectAddress);
+                NodeAddress owner = serverOf(pending);
                 Batch batch = batches.get(owner);
                 if (batch == null) {
                     batch = new Batch(owner);
@@ -209,7 +202,13 @@ public final class SideReader {
         return failure;
     }
 
-    /** The commands that one round sends to one server. */
+    private NodeAddress serverOf(Pending pending) {
+        Redirect redirect = pending.redirect;
+        NodeAddress redirectAddress = redirect == null ? null : redirect.address();
+        return redirectAddress == null ? side.route(pending.reading.key()) : side.translated(redirectAddress);
+    }
+
+    /** The commands that one round sends to one server. It has either a {@code node}, or the reason why that is {@code unreachable}. */
     private final class Batch {
         private final NodeAddress address;
         private final List<Pending> keys = new ArrayList<>();
@@ -229,10 +228,10 @@ public final class SideReader {
             }
         }
 
-        /** Adds a key's next commands, and returns the estimated size of their replies. */
+        /** Adds a key's next commands, and returns the estimated size of their replies. A key that has none is marked as finished. */
         long add(Pending pending, long bytesLeft) {
             if (node == null) {
-                keys.add(pending);
+                keys.add(pending); // processReplies restarts it
                 return 0;
             }
             boolean needsServerTime = pending.reading.needsServerTime();
@@ -272,14 +271,14 @@ public final class SideReader {
         String processReplies() {
             RedisException lost = pipeline == null ? unreachable : pipeline.failure();
             if (lost != null) {
-                // Makes the topology watcher check the server again.
-                side.suspect(address, "the key could not be read");
-                keys.forEach(pending -> pending.restart(null));
+                side.suspect(address, "the key could not be read"); // makes the topology watcher check the server
+                keys.forEach(pending -> pending.restart(/* to= */ null));
                 return lost.getMessage();
             }
             for (Pending pending : needingServerTime) {
                 pending.reading.setServerTime(time.beforeMillis(), time.afterMillis());
-                if (pending.reading.hasRelativeExpiry()) { // then a refused TIME fails the key's read
+                // A TTL is useless without the time, so a refused TIME must count as a refusal of this key's commands.
+                if (pending.reading.hasRelativeExpiry()) {
                     pending.sentCommands = new ArrayList<>(pending.sentCommands);
                     pending.sentCommands.addAll(time.commands());
                 }
@@ -309,12 +308,12 @@ public final class SideReader {
         }
         if (hasChanged(refusal)) {
             pending.restart(pending.redirect);
-            pending.finished = ++pending.restarts > MAX_RESTARTS;
+            pending.finished = ++pending.restarts > MAX_RESTARTS; // gives up, and leaves the reading incomplete
             return null;
         }
         if (ErrorCode.of(refusal).isTransientForReads()) {
             side.suspect(address, "the server returned " + refusal);
-            pending.restart(null);
+            pending.restart(/* to= */ null);
             return address + " returned " + refusal;
         }
         String commandName = refused.commandName();
@@ -325,7 +324,7 @@ public final class SideReader {
                 + ")" + advice);
     }
 
-    /** Ignores a lasting refusal of an optional command. */
+    /** The first command whose refusal needs handling. An optional command may be refused for good, which is ignored. */
     private static @Nullable ReadCommand firstRefused(List<ReadCommand> commands) {
         for (ReadCommand command : commands) {
             String refusal = command.refusal();

@@ -15,12 +15,11 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads and hashes a Redis stream for a comparison: its metadata, entries, groups, consumers and pending entries, but no idle times.
+ * Reads and hashes a Redis stream: its metadata, entries, groups, consumers and pending entries, but no idle times.
  *
- * <p>Replies reach the nested handlers element by element: {@code depth} is the array nesting level, and {@code index} the position there.
- *
- * <p>{@code hasher.name(a).body(b).end(part)} hashes one item with identity a and content b, and adds it to the digest of that part. Each
- * part, such as entries or groups, has its own digest, so that a report can say what differs.
+ * <p>The first round asks for the metadata, the groups and a page of entries. Later rounds add the consumers and pending entries of those
+ * groups. Each kind of reply has a handler, which gets it piece by piece, with the nesting {@code depth} and the {@code index} in its
+ * array. {@code hasher.name(a).body(b).end(part)} adds one element to the digest of a part; parts let a report say what differs.
  */
 public final class StreamContentReader extends ContentReader {
 
@@ -29,10 +28,7 @@ public final class StreamContentReader extends ContentReader {
 
     private static final List<String> HEADER_FIELDS_BEFORE_7 = List.of("last-generated-id");
     private static final int PENDING_PAGE = 1_000;
-    /**
-     * XNACK leaves pending entries without a consumer. If the target lacks XNACK, the copy gives them to this placeholder, which therefore
-     * counts as no consumer.
-     */
+    /** The owner that a copy gives to pending entries without a consumer if the target lacks XNACK. It counts as no consumer. */
     private static final ByteBuffer STAND_IN_CONSUMER =
             ByteBuffer.wrap(Loss.STAND_IN_CONSUMER.getBytes(StandardCharsets.US_ASCII));
 
@@ -74,7 +70,7 @@ public final class StreamContentReader extends ContentReader {
         return commands;
     }
 
-    /** One page of entries: an id and, one level deeper, fields and values. */
+    /** Handles one page of XRANGE. Each entry is [id, [field, value, …]], so the ID has depth 2. */
     private final class Entries implements StreamedReply.ReplyHandler {
         private final Range range;
         private final long pageSize;
@@ -186,8 +182,7 @@ public final class StreamContentReader extends ContentReader {
                 hasher.end(Part.GROUP);
                 if (entriesRead != UNKNOWN) {
                     hasher.name(ByteBuffer.wrap(group.name)).body(entriesRead).end(Part.READ_COUNT);
-                    // COUNTED records for which groups entries-read is known.
-                    hasher.name(ByteBuffer.wrap(group.name)).end(Part.COUNTED);
+                    hasher.name(ByteBuffer.wrap(group.name)).end(Part.COUNTED); // records that the count is known
                 }
                 entriesRead = UNKNOWN;
             }
@@ -274,8 +269,7 @@ public final class StreamContentReader extends ContentReader {
         @Override
         public void number(long number, int depth, int index) {
             if (index == DELIVERY_COUNT_INDEX) {
-                // Hashed without and with the delivery count, so that a difference in the count alone can be
-                // recognised.
+                // Hashed without and with the delivery count, to recognize a difference in the count alone.
                 hashIdAndOwner().end(Part.OWNER);
                 hashIdAndOwner().body(number).end(Part.PENDING);
                 hasher.setDeliveryCount(number);
@@ -295,7 +289,7 @@ public final class StreamContentReader extends ContentReader {
                 if (index == 0) {
                     firstId = new String(id, StandardCharsets.US_ASCII);
                 }
-                if (index + 1 == PENDING_PAGE) {
+                if (index + 1 == PENDING_PAGE) { // a full page, so the range may have more
                     group.unread.continueAfter(range, firstId, new String(id, StandardCharsets.US_ASCII));
                 }
             }

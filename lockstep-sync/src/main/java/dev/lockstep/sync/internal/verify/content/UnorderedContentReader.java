@@ -11,8 +11,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads a Redis hash or set, and computes its digest for a comparison. A small value is read with one command, and any other with HSCAN or
- * SSCAN.
+ * Reads and hashes a Redis hash or set: a small one with one command, and any other with HSCAN or SSCAN. The expiry times of the fields
+ * that one round returns are requested in the next.
  *
  * <p>{@code hasher.name(a).body(b).end(part)} adds one element to the digest of either the values or the field expiry times.
  */
@@ -61,7 +61,7 @@ final class UnorderedContentReader extends ContentReader {
     private ReadCommand elementsCommand(int pagesAllowed) {
         hasMore = false; // unless a cursor comes
         ContentSize size = size();
-        // A page is about 256 KiB of reply. If the server did not report the value's size, request only one page.
+        // With a guessed size, a page may be far larger than intended, so only one is requested.
         int pages = size.guessed() ? 1 : pagesAllowed;
         long count = small ? size.elements() : pages * size.elementsPerPage();
         ReadCommand command = small
@@ -73,7 +73,7 @@ final class UnorderedContentReader extends ContentReader {
     }
 
     private void onScanReply(@Nullable ByteBuffer bytes, int depth, int index) {
-        if (depth == 2) {
+        if (depth == 2) { // the reply is [cursor, [element, …]]
             onElement(bytes, index);
         } else {
             cursor = ReadConnection.text(bytes);

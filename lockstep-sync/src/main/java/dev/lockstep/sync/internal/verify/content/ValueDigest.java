@@ -39,7 +39,8 @@ public final class ValueDigest implements ElementSink {
         hash.finish();
         int base = LONGS_PER_PART * part.index;
         long low = sums[base] + hash.low();
-        sums[base + 1] += hash.high() + (Long.compareUnsigned(low, sums[base]) < 0 ? 1 : 0);
+        int carry = Long.compareUnsigned(low, sums[base]) < 0 ? 1 : 0;
+        sums[base + 1] += hash.high() + carry;
         sums[base] = low;
         sums[base + 2]++;
         latestName = nameLow;
@@ -53,7 +54,7 @@ public final class ValueDigest implements ElementSink {
         consumers().setDeliveryCount(latestName, count);
     }
 
-    /** Made on demand, since few keys are streams. */
+    /** A stream's consumers one by one, since some differences among them are tolerated. Made on demand, since few keys are streams. */
     StreamConsumers consumers() {
         if (consumers == null) {
             consumers = new StreamConsumers();
@@ -61,18 +62,15 @@ public final class ValueDigest implements ElementSink {
         return consumers;
     }
 
-    /** How many elements a part has. */
     public long count(Part part) {
         return sums[LONGS_PER_PART * part.index + 2];
     }
 
-    /** Whether a part holds the same elements. */
     boolean sameAs(ValueDigest other, Part part) {
         int from = LONGS_PER_PART * part.index;
         return Arrays.equals(sums, from, from + LONGS_PER_PART, other.sums, from, from + LONGS_PER_PART);
     }
 
-    /** Whether all parts hold the same elements. */
     boolean sameAs(ValueDigest other) {
         return Arrays.equals(sums, other.sums);
     }

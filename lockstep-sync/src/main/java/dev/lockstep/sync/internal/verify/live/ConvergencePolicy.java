@@ -42,8 +42,8 @@ final class ConvergencePolicy {
     private long nanosWithoutProgress;
 
     /**
-     * Decides the next step. A very short round allows the pause at once. Otherwise rounds continue until they stop getting 10% shorter;
-     * the pause is then allowed if a round is within the maximum.
+     * Decides the next step. A very short round allows the pause at once. Otherwise rounds continue until they stop getting 10% shorter, or
+     * further ones are too costly; the pause is then allowed if the round is within the maximum.
      *
      * @param roundTripTime the higher of the source's and the target's
      * @param mostlyLargeKeys whether large keys took most of the round, so that more rounds would only load the servers
@@ -56,19 +56,15 @@ final class ConvergencePolicy {
         nanosWithoutProgress = progress ? 0 : nanosWithoutProgress + roundNanos;
         shortestRoundNanos = Math.min(shortestRoundNanos, roundNanos);
         boolean moreRoundsAreCostly = mostlyLargeKeys || nanosWithoutProgress >= MAX_TIME_WITHOUT_PROGRESS.toNanos();
-        if (roundNanos <= (moreRoundsAreCostly ? maxRound : shortEnough).toNanos()) {
+        boolean hasStalled = roundsWithoutProgress >= MAX_ROUNDS_WITHOUT_PROGRESS;
+        Duration acceptable = moreRoundsAreCostly || hasStalled ? maxRound : shortEnough;
+        if (roundNanos <= acceptable.toNanos()) {
             return Next.PAUSE;
         }
-        if (roundsWithoutProgress < MAX_ROUNDS_WITHOUT_PROGRESS) {
-            return Next.ANOTHER_ROUND;
-        }
-        if (roundNanos <= maxRound.toNanos()) {
-            return Next.PAUSE;
-        }
-        // One slow round among short ones is no reason to give up.
-        return shortestRoundNanos <= maxRound.toNanos() && roundsWithoutProgress < 2 * MAX_ROUNDS_WITHOUT_PROGRESS
-                ? Next.ANOTHER_ROUND
-                : Next.GIVE_UP;
+        // If an earlier round was within the maximum, this one may be an outlier, so it tries twice as long.
+        boolean mayBeOutlier =
+                shortestRoundNanos <= maxRound.toNanos() && roundsWithoutProgress < 2 * MAX_ROUNDS_WITHOUT_PROGRESS;
+        return !hasStalled || mayBeOutlier ? Next.ANOTHER_ROUND : Next.GIVE_UP;
     }
 
     /**

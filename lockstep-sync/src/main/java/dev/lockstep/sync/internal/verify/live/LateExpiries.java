@@ -52,13 +52,10 @@ final class LateExpiries {
     }
 
     /**
-     * Whether the caller should wait and compare again: either repairs are making progress, or this is the first call and late keys need
-     * their second read.
-     *
-     * @param nowNanos monotonic nanoseconds
-     * @param progressTimeout how long to wait for the number of requested repairs to fall
+     * Call it after each round; it records the progress. Returns true if the caller should wait and compare again: either the number of
+     * requested repairs has fallen within the timeout, or this is the first call and late keys need their second read.
      */
-    boolean shouldWaitForRepairs(long nowNanos, Duration progressTimeout) {
+    boolean decideWhetherToWait(long nowNanos, Duration progressTimeout) {
         boolean mayNeedSecondReading = !hasCheckedBefore && !sourceExpiryByKey.isEmpty();
         hasCheckedBefore = true;
         if (requestedCount > 0 && requestedCount < minRequestedCount) {

@@ -34,11 +34,15 @@ import org.jspecify.annotations.Nullable;
  * paused only for the last few.
  */
 final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNotifier.Listener {
-    /* The steps are compareAll (one full scan), converge (rounds until few changed keys are left), and verifyRemaining (the last round,
-     * with writes paused).
-     * A key becomes dirty when the source or the target reports a change of it. A round takes the dirty keys, reads them on both sides, and
+    /* A key becomes dirty when the source or the target reports a change of it. A round takes the dirty keys, reads them on both sides, and
      * marks the keys that differ as dirty again. So a key that is not dirty was found equal after its last reported change. The copy lags,
-     * so a difference is final only while writes are paused. */
+     * so a difference is final only while writes are paused. The cut-over calls these steps in order:
+     *
+     *     compareAll        one full scan, with rounds in the background
+     *     converge          rounds until few dirty keys are left; compareChanged runs a single one
+     *     verifyRemaining   the last round, with writes paused
+     *
+     * If changes may have gone unreported, tracking is lost. Each step then ends early, and the caller sees trackingLostReason(). */
 
     private static final long MAX_DIRTY_KEY_BYTES =
             Math.min(256L << 20, Runtime.getRuntime().maxMemory() / 8);
@@ -57,16 +61,13 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
     private final KeyChangeNotifier sourceChanges;
 
     private final RepairRequests repairRequests;
-    /** Finds keys that differ only by a slightly later expiry in the target, and has the copy transfer (repair) them again. */
+    /** Finds keys that only expire slightly later in the target, and has the copy transfer (repair) them again. */
     private final LateExpiries lateExpiries;
 
     private final Consumer<VerifyResult> results;
     private final Consumer<String> progressLines;
     private final ProgressLines progress;
-    /**
-     * The dirty keys, by their databases and names in the target. Also records if tracking is lost, which means that changes may have gone
-     * unreported.
-     */
+    /** The dirty keys, by their databases and names in the target. It also records that tracking is lost. */
     private final RecheckKeys dirtyKeys;
     /** Adds the keys that change in the target to the dirty keys, using CLIENT TRACKING. */
     private final TargetChanges targetChanges;
@@ -103,6 +104,10 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
         this.targetChanges = new TargetChanges(run.target(), dirtyKeys, settings.slotsAtTarget(), comparesAllKeys);
     }
 
+    private boolean isTracking() {
+        return dirtyKeys.trackingLostReason() == null;
+    }
+
     private long nowNanos() {
         return run.nowNanos();
     }
@@ -113,7 +118,6 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
         databases.addAll(new SideInspector(run.target()).keysByDatabase().keySet());
     }
 
-    /** Called for a change at the source. The arguments are already the target's database and name. */
     @Override
     public void onKeyChanged(int database, byte[] key) {
         sourceChangeCount.incrementAndGet();
@@ -139,7 +143,7 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
         try {
             run.compareAll(this::markDirtyOrAbortScan);
         } catch (SyncException e) {
-            if (dirtyKeys.trackingLostReason() == null) {
+            if (isTracking()) { // otherwise markDirtyOrAbortScan has ended the scan
                 throw e;
             }
         } finally {
@@ -151,7 +155,8 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
     @Override
     public void compareChanged() throws InterruptedException {
         targetChanges.keepAlive();
-        compare(nowNanos() - largeCooldownEndNanos < 0 ? takeSmallDirty() : takeDirty(), _ -> {});
+        boolean skipsLargeKeys = nowNanos() - largeCooldownEndNanos < 0;
+        runRound(skipsLargeKeys ? takeSmallDirty() : takeDirty(), _ -> {});
     }
 
     /** As {@link #takeDirty}, but the large keys stay dirty. */
@@ -171,9 +176,9 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
      */
     private void convergeSmallKeys() throws InterruptedException {
         int previousKeyCount = Integer.MAX_VALUE;
-        while (!largeKeys.isEmpty() && dirtyKeys.trackingLostReason() == null) {
+        while (!largeKeys.isEmpty() && isTracking()) {
             Set<DatabaseKey> keys = takeSmallDirty();
-            compare(keys, progress::onRound);
+            runRound(keys, progress::onRound);
             if (keys.size() >= previousKeyCount - previousKeyCount / 4) {
                 return;
             }
@@ -182,7 +187,7 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
     }
 
     private void markDirtyOrAbortScan(int database, List<byte[]> keys) {
-        if (dirtyKeys.trackingLostReason() != null) {
+        if (!isTracking()) {
             throw new SyncException("The comparison was aborted, because key changes can no longer be tracked");
         }
         keys.forEach(key -> markDirty(database, key));
@@ -199,15 +204,14 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
     public boolean converge(boolean pausesWrites) throws InterruptedException {
         ConvergencePolicy policy = new ConvergencePolicy();
         convergeSmallKeys();
-        while (dirtyKeys.trackingLostReason() == null) {
+        while (isTracking()) {
             long startNanos = nowNanos();
-            // Waits until all changes of the target so far have been reported.
-            targetChanges.awaitAll();
+            targetChanges.awaitAll(); // until the target has reported all its changes so far
             long reportedBefore = sourceChangeCount.get();
-            ComparisonRound round = compare(takeDirty(), progress::onRound);
+            ComparisonRound round = runRound(takeDirty(), progress::onRound);
             long roundNanos = nowNanos() - startNanos;
             // Keys that expire slightly later in the target are being copied again; wait for that.
-            if (!dirtyKeys.hasOverflowed() && lateExpiries.shouldWaitForRepairs(nowNanos(), REPAIR_TIMEOUT)) {
+            if (!dirtyKeys.hasOverflowed() && lateExpiries.decideWhetherToWait(nowNanos(), REPAIR_TIMEOUT)) {
                 progress.onLateExpiries(lateExpiries.requestedCount());
                 Thread.sleep(ROUND_INTERVAL_MILLIS);
                 continue;
@@ -217,7 +221,7 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
                     ? ConvergencePolicy.Next.GIVE_UP
                     : policy.afterRound(roundNanos, run.roundTripTime(), round.isMostlyLargeKeys());
             if (next == ConvergencePolicy.Next.GIVE_UP) {
-                if (isDifferent(round, changes)) {
+                if (reportIfDifferent(round, changes)) {
                     return false;
                 }
                 if (pausesWrites || dirtyKeys.hasOverflowed()) {
@@ -236,12 +240,12 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
     }
 
     /**
-     * Whether the rounds stay long because the two sides really differ, rather than because keys change quickly. Runs a full comparison to
-     * decide, if far more keys differed than changed.
+     * Finds out whether the rounds stay long because the two sides really differ, and not because keys change quickly. If far more keys
+     * differed than changed, it runs a full comparison. If that finds a difference, it reports the result and returns true.
      *
      * @param changes the number of changes that the source reported during the round
      */
-    private boolean isDifferent(ComparisonRound round, long changes) throws InterruptedException {
+    private boolean reportIfDifferent(ComparisonRound round, long changes) throws InterruptedException {
         // Large keys do not count, because a copy without PSYNC (key by key) reports their changes only rarely.
         long unequal = round.unequal().values().stream().mapToLong(List::size).sum()
                 - round.largeKeys().size();
@@ -265,9 +269,8 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
         progress.resetInterval();
         Future<List<String>> functions = run.inBackground(run::compareFunctions);
         targetChanges.awaitAll();
-        run.clearVerdicts();
-        ComparisonRound finalRound =
-                compare(dirtyKeys.trackingLostReason() == null ? takeDirty() : Set.of(), progress::onRound);
+        run.clearVerdicts(); // only what differs now counts
+        ComparisonRound finalRound = runRound(isTracking() ? takeDirty() : Set.of(), progress::onRound);
         for (Map.Entry<Integer, List<byte[]>> keys : finalRound.unequal().entrySet()) {
             run.recheck(keys.getKey(), keys.getValue(), PAUSED_SETTLE_TIMEOUT);
         }
@@ -286,8 +289,8 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
         results.accept(Objects.requireNonNull(lastResult, "The remaining keys have not been compared yet"));
     }
 
-    /** Runs one round: reads the keys on both sides, and marks the differing keys as dirty again. */
-    private ComparisonRound compare(Set<DatabaseKey> keys, Consumer<ComparisonRound> onProgress)
+    /** Reads the keys on both sides, marks those that differ as dirty again, and notes which are large or expire late. */
+    private ComparisonRound runRound(Set<DatabaseKey> keys, Consumer<ComparisonRound> onProgress)
             throws InterruptedException {
         long startNanos = nowNanos();
         ComparisonRound round = read(keys, onProgress);
@@ -312,7 +315,7 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
         return round;
     }
 
-    /** Marks a key as dirty. The arguments are its database and name at the source; the dirty set uses the target's. */
+    /** Takes the database and name at the source; the dirty keys have the target's. */
     private void markDirty(int database, byte[] key) {
         dirtyKeys.add(settings.map().targetDatabase(database), settings.map().targetName(key));
     }

@@ -57,6 +57,7 @@ public record LiveProof(VerifySettings settings, Consumer<VerifyResult> results)
         return result.verdict() == VerifyResult.Verdict.EQUAL;
     }
 
+    /** Returns null if the target refuses change tracking, so that the caller must use {@link #verifyAll}. */
     @Override
     public @Nullable Comparison begin(
             KeyChangeNotifier sourceChanges,

@@ -28,7 +28,7 @@ import java.util.concurrent.TimeoutException;
  */
 final class TargetChanges implements ChangeFeed.Listener, AutoCloseable {
 
-    /** Commands that client tracking does not report. The copy sends one of them only after a SWAPDB of the source. */
+    /** Writes that tracking does not report, so their calls are counted. Of these, the copy sends only a SWAPDB of the source. */
     private final Set<String> untrackedCommands;
 
     private final Side target;
@@ -42,8 +42,8 @@ final class TargetChanges implements ChangeFeed.Listener, AutoCloseable {
     private Map<String, Long> initialCallCounts = Map.of();
 
     /**
-     * @param slots in which the target has the compared keys
-     * @param allKeys false if other applications may use the target's other keys, and read their own streams
+     * @param slots the slots in which the target has the compared keys
+     * @param allKeys whether all keys are compared. If not, other applications may run XREADGROUP and XAUTOCLAIM on their own streams
      */
     TargetChanges(Side target, RecheckKeys dirtyKeys, BitSet slots, boolean allKeys) {
         this.slots = slots;
@@ -55,13 +55,14 @@ final class TargetChanges implements ChangeFeed.Listener, AutoCloseable {
     /** @throws OperatorNeededException if a primary refuses client tracking */
     void listen(ServerAccess access) throws RetryLaterException, InterruptedException {
         primaries = target.primaries();
-        for (NodeAddress primary : primariesWithSlots()) {
+        for (NodeAddress primary : choosePrimaries()) {
             feeds.add(ChangeFeed.tracking(access, primary, this));
         }
         initialCallCounts = new SideInspector(target).callCounts(untrackedCommands);
     }
 
-    private Collection<NodeAddress> primariesWithSlots() throws RetryLaterException, InterruptedException {
+    /** Returns the primaries that have compared slots, and records the other shards as untracked. */
+    private Collection<NodeAddress> choosePrimaries() throws RetryLaterException, InterruptedException {
         Set<NodeAddress> tracked = new HashSet<>(primaries);
         if (slots.cardinality() < KeySlot.COUNT) {
             untrackedShards.addAll(target.shards());
@@ -75,18 +76,14 @@ final class TargetChanges implements ChangeFeed.Listener, AutoCloseable {
         }
     }
 
-    /**
-     * Causes a round trip on each tracking connection, since a server closes connections that are idle for longer than its {@code timeout}.
-     */
+    /** Causes a round trip on each tracking connection, since a server closes those that are idle for longer than its {@code timeout}. */
     void keepAlive() {
         var _ = ChangeFeed.fenceAll(feeds);
     }
 
-    /**
-     * Returns when every change that the target has made so far has been collected. Marks the tracking as lost if changes may have been
-     * missed.
-     */
+    /** Returns when all changes of the target so far are collected. Marks the tracking as lost if some may have been missed. */
     void awaitAll() throws InterruptedException {
+        // A fence is a request on a tracking connection. Its reply comes after the reports of all earlier changes.
         CompletableFuture<Void> fences = ChangeFeed.fenceAll(feeds);
         if (!new SideInspector(target).callCounts(untrackedCommands).equals(initialCallCounts)) {
             dirtyKeys.markTrackingLost("a client ran SWAPDB, XREADGROUP or XAUTOCLAIM on the target");

@@ -46,7 +46,6 @@ public final class DifferenceExplainer {
         this.sides = sides;
     }
 
-    /** Returns the findings for a key that differs (a suspect), from its last states and from reading its value again. */
     List<Finding> explain(Suspect suspect) throws InterruptedException {
         KeyState source = suspect.states().source();
         KeyState target = suspect.states().target();
@@ -179,10 +178,7 @@ public final class DifferenceExplainer {
         return differing.length() == 0 ? MATCHES_NOW : "different " + differing;
     }
 
-    /**
-     * Computes the 128-bit hash under which a sample stores the metadata field of this name. The hasher delivers it to the callback when
-     * {@code end} is called.
-     */
+    /** The hash under which a sample stores the metadata field of this name. The hasher passes it to the callback in {@code end}. */
     private static ElementSample.Name nameOf(String text, HashKey hashKey) {
         ElementSample.Name[] name = new ElementSample.Name[1];
         new ElementHasher(hashKey, (_, high, low, _, _) -> name[0] = new ElementSample.Name(high, low))

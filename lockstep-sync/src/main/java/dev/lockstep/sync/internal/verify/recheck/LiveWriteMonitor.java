@@ -7,7 +7,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
 
-/** The {@link WriteMonitor} for a source that applications may write to. */
+/**
+ * Tells whether a match of the two sides counts, for a source that applications may write to. That takes two times: when a key last changed
+ * ({@link SourceChanges}), and up to when the target has all writes ({@link TargetLag}, from polled offsets). Thread-safe.
+ */
 public final class LiveWriteMonitor implements WriteMonitor {
 
     private static final long POLL_MILLIS = 40;
@@ -32,15 +35,16 @@ public final class LiveWriteMonitor implements WriteMonitor {
         this.nanoClock = source.nanoClock();
     }
 
+    /** Waits until the target has the writes from before this call; false if that takes too long. */
     @Override
     public boolean start() throws InterruptedException {
-        changes.awaitReports();
+        changes.awaitReports(); // the first call starts the tracking
         long startNanos = nanoClock.getAsLong();
         long deadlineNanos =
                 startNanos + settleTimeout.plus(TargetLag.STALL_TIMEOUT).toNanos();
         for (poll(); caughtUpNanos < startNanos; poll()) {
             if (nanoClock.getAsLong() > deadlineNanos) {
-                caughtUpNanos = startNanos; // so that quiet keys are still searched for differences, with one read each
+                caughtUpNanos = startNanos; // pretend, or every key would be a suspect; the caller adds a warning
                 return false;
             }
             Thread.sleep(POLL_MILLIS);
@@ -56,7 +60,7 @@ public final class LiveWriteMonitor implements WriteMonitor {
 
     private void poll() throws InterruptedException {
         if (!polling.tryLock()) {
-            return;
+            return; // another thread is polling
         }
         try {
             long startNanos = nanoClock.getAsLong();

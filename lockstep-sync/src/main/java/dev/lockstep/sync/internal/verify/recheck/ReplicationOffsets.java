@@ -20,6 +20,7 @@ final class ReplicationOffsets {
 
     private final SideInspector source;
     private final SideInspector target;
+    /** False for good once the target has refused to show sync's records, or they had an unknown format. */
     private boolean mayReadRecords = true;
 
     ReplicationOffsets(Side source, Side target) {
@@ -45,17 +46,18 @@ final class ReplicationOffsets {
                 .toList();
         Map<String, Long> offsets = replicas.isEmpty() ? storedOffsets() : offsets(replicas);
         offsets.keySet().retainAll(replicationIds);
-        return new Offsets(offsets, !replicas.isEmpty());
+        return new Offsets(offsets, /* areCurrent= */ !replicas.isEmpty());
     }
 
+    /** Reads the records of all copies into the target. Those of the unnamed copy also list the named ones. */
     private Map<String, Long> storedOffsets() throws InterruptedException {
         Map<String, Long> offsets = new HashMap<>();
         try {
-            Reply unnamed = records(MetadataKeys.UNNAMED);
+            Reply unnamed = readRecords(MetadataKeys.UNNAMED);
             addOffsets(CopyRecord.parse(unnamed, MetadataKeys.UNNAMED), offsets);
             for (String name : CopyRegistry.Listing.of(unnamed, null).entries().keySet()) {
                 MetadataKeys named = new MetadataKeys(name);
-                addOffsets(CopyRecord.parse(records(named), named), offsets);
+                addOffsets(CopyRecord.parse(readRecords(named), named), offsets);
             }
         } catch (OperatorNeededException unknownFormat) {
             mayReadRecords = false;
@@ -63,7 +65,7 @@ final class ReplicationOffsets {
         return offsets;
     }
 
-    private Reply records(MetadataKeys keys) throws InterruptedException {
+    private Reply readRecords(MetadataKeys keys) throws InterruptedException {
         Reply records = mayReadRecords ? target.hash(keys.recordsKey()) : null;
         mayReadRecords = records != null;
         return records == null ? Reply.Nil.NIL : records;

@@ -67,24 +67,34 @@ final class SourceChanges implements ChangeFeed.Listener, AutoCloseable {
         if (isTracking && feeds.keySet().equals(source.primaries()) && awaitFences()) {
             return;
         }
+        // Tracking has just failed, or has been off for a while.
         if (isTracking || source.nanoClock().getAsLong() >= nextConnectNanos) {
-            boolean wasTracking = isTracking;
-            isTracking = false;
-            if (connect() || wasTracking) {
-                writeCounters = null;
-                onFlush(); // any key may have changed while none was tracked
-                isTracking = !feeds.isEmpty();
-            }
+            restartTracking();
         }
         if (!isTracking) {
-            List<String> previous = writeCounters;
-            writeCounters = new SideInspector(source).writeCounters();
-            if (previous == null || !previous.equals(writeCounters)) {
-                onFlush();
-            }
+            pollWriteCounters();
         }
     }
 
+    private void restartTracking() throws InterruptedException {
+        boolean wasTracking = isTracking;
+        isTracking = false;
+        if (connect() || wasTracking) { // changes may have been missed in the switch
+            writeCounters = null;
+            markAllKeysChanged();
+            isTracking = !feeds.isEmpty();
+        }
+    }
+
+    private void pollWriteCounters() throws InterruptedException {
+        List<String> previous = writeCounters;
+        writeCounters = new SideInspector(source).writeCounters();
+        if (previous == null || !previous.equals(writeCounters)) {
+            markAllKeysChanged();
+        }
+    }
+
+    /** A fence is a request on a tracking connection, whose reply follows the reports of all earlier changes. False if one fails. */
     private boolean awaitFences() throws InterruptedException {
         try {
             ChangeFeed.fenceAll(feeds.values()).get(source.replyTimeout().toNanos(), TimeUnit.NANOSECONDS);
@@ -114,12 +124,10 @@ final class SourceChanges implements ChangeFeed.Listener, AutoCloseable {
         }
     }
 
-    /** Whether the times tell one key from another. */
     boolean isTracking() {
         return isTracking;
     }
 
-    /** When some key last changed. */
     long lastChangeNanos() {
         return originNanos + changeOfAnyKey.get();
     }
@@ -154,6 +162,10 @@ final class SourceChanges implements ChangeFeed.Listener, AutoCloseable {
 
     @Override
     public void onFlush() {
+        markAllKeysChanged();
+    }
+
+    private void markAllKeysChanged() {
         changeOfAllKeys.accumulateAndGet(recordChange(), Math::max);
     }
 

@@ -9,28 +9,31 @@ import org.jspecify.annotations.Nullable;
 
 /** A key that has differed between source and target, or has changed, and is read repeatedly until it has a verdict. Not thread-safe. */
 public final class Suspect {
-    /* The two sides are not read at the same moment, and a copy lags. So while a client writes, different reads prove nothing, and neither
-     * do equal ones. A key is equal if it matches once the target has its last change. It differs if both sides stay unchanged and
-     * different for a fifth of the timeout, and until the target has caught up. A key that keeps changing until the timeout is
-     * unsettled. */
+    /* The two sides are not read at the same moment, and a copy lags. So while a client writes, a single reading proves nothing, whether it
+     * matches or not. The verdicts are:
+     *
+     *     EQUAL       it matches, and the target had its last change before the reading
+     *     DIFFERENT   it differs, is stable (neither side has changed for a fifth of the timeout), and the target has caught up
+     *     UNSETTLED   at the timeout it still changes or waits for the target; or only its DUMP payloads differ */
 
     /**
      * What the {@link WriteMonitor} knows about a read.
      *
      * @param caughtUpNanos the target had every write before this time when the read began
      * @param lastChangeNanos the key did not change in the source between this time and the end of the read
-     * @param isTracked false if that time is of a change to any key
+     * @param isTracked whether the source reports changes key by key. If not, {@code lastChangeNanos} is that of any key
      */
-    record Writes(long caughtUpNanos, long lastChangeNanos, boolean isTracked) {}
+    record Writes(long caughtUpNanos, long lastChangeNanos, boolean isTracked) {
+        boolean targetHasWritesUpTo(long nanos) {
+            return nanos < caughtUpNanos;
+        }
+    }
 
     public enum Verdict {
-        /** Both sides hold the same. */
         EQUAL,
-        /** The key must be read again. */
+        /** No verdict yet: the key must be read again. */
         AGAIN,
-        /** They differ, and stay so. */
         DIFFERENT,
-        /** No verdict is possible. */
         UNSETTLED
     }
 
@@ -44,14 +47,13 @@ public final class Suspect {
     private long firstReadNanos;
     /** Since when all readings of both sides have been the same. */
     private long unchangedSinceNanos;
-    /** When a read last showed a change in the source. Tracking does not report those of a stream's groups. */
+    /** When a reading last showed a change in the source. Needed for streams, since tracking does not report changes of their groups. */
     private long seenChangeNanos = Long.MIN_VALUE;
 
     /** The {@link Writes#lastChangeNanos} of the previous reading. */
     private long reportedChangeNanos;
-    /** Whether a read has shown a change or a difference. */
-    private boolean isBusy;
 
+    private boolean hasChangedOrDiffered;
     private boolean isWaitingForTarget;
     private long backoffNanos = INITIAL_BACKOFF_NANOS;
     private long nextReadNanos;
@@ -78,7 +80,6 @@ public final class Suspect {
         return kinds;
     }
 
-    /** The states at the last reading. */
     Both<KeyState> states() {
         return Objects.requireNonNull(states, "The key has not been rechecked yet");
     }
@@ -95,11 +96,11 @@ public final class Suspect {
         return isWaitingForTarget;
     }
 
-    /** Postpones the read that is due if it could not lead to a verdict yet, and returns whether it did. */
+    /** Postpones a due read, other than the first or last, if the target lags too far for a verdict. Returns whether it did. */
     boolean postpone(Writes writes, long nowNanos) {
         boolean isEarly = writes.isTracked
-                ? writes.lastChangeNanos >= writes.caughtUpNanos
-                : !isBusy && unchangedSinceNanos >= writes.caughtUpNanos;
+                ? !writes.targetHasWritesUpTo(writes.lastChangeNanos)
+                : !hasChangedOrDiffered && !writes.targetHasWritesUpTo(unchangedSinceNanos);
         if (states == null || !isEarly || nowNanos - firstReadNanos >= timeoutNanos) {
             return false;
         }
@@ -118,20 +119,19 @@ public final class Suspect {
         if (matches() && isMatchConclusive(writes, unchanged, readStartNanos)) {
             return Verdict.EQUAL;
         }
-        long stableNanos = timeoutNanos / STABLE_TIME_DIVISOR;
-        long stableAtNanos = unchangedSinceNanos + stableNanos;
+        long stableAtNanos = unchangedSinceNanos + timeoutNanos / STABLE_TIME_DIVISOR;
         boolean isStable = unchanged && readStartNanos >= stableAtNanos;
-        isWaitingForTarget = isStable && unchangedSinceNanos >= writes.caughtUpNanos;
+        isWaitingForTarget = isStable && !writes.targetHasWritesUpTo(unchangedSinceNanos);
         if (isStable && !isWaitingForTarget && !matches()) {
             return differsOnlyInDump() ? Verdict.UNSETTLED : Verdict.DIFFERENT;
         }
         if ((!unchanged || isWaitingForTarget) && nowNanos - firstReadNanos >= timeoutNanos) {
             return Verdict.UNSETTLED;
         }
-        // Only frequent reads find the quiet interval between two changes.
-        backoffNanos = !unchanged || matches() || isStable
-                ? INITIAL_BACKOFF_NANOS
-                : Math.min(2 * backoffNanos, MAX_BACKOFF_NANOS);
+        // A key that only has to stay different until it is stable is read ever more rarely, but once at that time.
+        // Any other is read often, since only that finds a quiet interval between two changes.
+        boolean awaitsStability = unchanged && !matches() && !isStable;
+        backoffNanos = awaitsStability ? Math.min(2 * backoffNanos, MAX_BACKOFF_NANOS) : INITIAL_BACKOFF_NANOS;
         nextReadNanos = nowNanos + backoffNanos;
         if (!isStable) {
             nextReadNanos = Math.min(nextReadNanos, Math.max(nowNanos, stableAtNanos));
@@ -139,7 +139,7 @@ public final class Suspect {
         return Verdict.AGAIN;
     }
 
-    /** Returns whether neither side has changed since the previous reading. */
+    /** Stores a reading. Returns true if neither side has changed since the previous one. */
     private boolean record(Both<KeyState> current, Writes writes, long nowNanos) {
         boolean unchanged = false;
         if (states == null) {
@@ -147,31 +147,33 @@ public final class Suspect {
         } else {
             boolean isSameSource = current.source().sameAs(states.source());
             seenChangeNanos = isSameSource ? seenChangeNanos : nowNanos;
-            unchanged = isSameSource
-                    && current.target().sameAs(states.target())
-                    && !(writes.isTracked && writes.lastChangeNanos != reportedChangeNanos);
-            isBusy |= !unchanged;
+            boolean isChangeReported = writes.isTracked && writes.lastChangeNanos != reportedChangeNanos;
+            unchanged = isSameSource && current.target().sameAs(states.target()) && !isChangeReported;
+            hasChangedOrDiffered |= !unchanged;
         }
         reportedChangeNanos = writes.lastChangeNanos;
         unchangedSinceNanos = unchanged ? unchangedSinceNanos : nowNanos;
         states = current;
         kinds = KeyState.differences(current.source(), current.target());
-        isBusy |= !matches();
+        hasChangedOrDiffered |= !matches();
         return unchanged;
     }
 
     private boolean isMatchConclusive(Writes writes, boolean unchanged, long readStartNanos) {
-        if (writes.lastChangeNanos < writes.caughtUpNanos) {
-            // A reported change has a more exact time than the read that showed it.
-            boolean hasUnreportedChanges = states().source().type().equals("stream");
-            return !hasUnreportedChanges || seenChangeNanos < writes.caughtUpNanos;
+        if (writes.targetHasWritesUpTo(writes.lastChangeNanos)) {
+            // A report dates a change more exactly than a reading, so readings count only where reports may be missing.
+            boolean mayChangeUnreported = states().source().type().equals("stream");
+            return !mayChangeUnreported || writes.targetHasWritesUpTo(seenChangeNanos);
         }
-        // Without tracking, equal readings stand in for reports. They miss a value that returns, so a busy key needs
-        // many.
-        return !writes.isTracked
-                && unchanged
-                && unchangedSinceNanos < writes.caughtUpNanos
-                && (!isBusy || readStartNanos - unchangedSinceNanos >= TargetLag.assumedNanos(timeoutNanos));
+        if (writes.isTracked) {
+            return false;
+        }
+        // Without tracking, the last change may be another key's, so equal readings must show that this one is quiet.
+        // They miss a value that changes and returns, so an active key must stay the same for the target's assumed lag.
+        return unchanged
+                && writes.targetHasWritesUpTo(unchangedSinceNanos)
+                && (!hasChangedOrDiffered
+                        || readStartNanos - unchangedSinceNanos >= TargetLag.assumedNanos(timeoutNanos));
     }
 
     /** Whether only the DUMP payloads of an unknown type differ. The values may still be equal. */

@@ -15,8 +15,7 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Rereads the keys that have differed between source and target, or have changed (suspects). Each {@link Suspect} schedules its own next
- * read, and decides its verdict.
+ * Rereads suspects until they have verdicts. Each {@link Suspect} schedules its own next read, and decides its verdict.
  *
  * <p>One thread runs {@link #run}. Any thread may add keys, and blocks while too many are pending.
  */
@@ -29,7 +28,7 @@ public final class SuspectRechecker {
 
     private static final int MAX_PENDING = 20_000;
 
-    /** Bounds the memory of {@code known}. Further verdicts go into a Bloom filter. */
+    /** Bounds the memory of the keys that stay in {@code known} after their verdict. */
     private static final long MAX_REMEMBERED_BYTES =
             Math.min(32 << 20, Runtime.getRuntime().maxMemory() / 16);
 
@@ -49,13 +48,13 @@ public final class SuspectRechecker {
 
     private final PriorityQueue<Suspect> waiting =
             new PriorityQueue<>(Comparator.comparingLong(Suspect::nextReadNanos));
-    /** The keys that are pending, or were not found equal. A scan may return a key twice. */
+    /** The keys that are pending, or were not found equal. They are not added again, so that a key that a scan repeats counts once. */
     private final Set<ByteBuffer> known = new HashSet<>();
 
     private long rememberedBytes;
 
-    /** The other keys that were not found equal; null while there are none. */
-    private @Nullable KeyBloomFilter forgotten;
+    /** The keys that were not found equal and did not fit into {@code known}; null while there are none. */
+    private @Nullable KeyBloomFilter overflow;
 
     private int pendingCount;
     private boolean complete;
@@ -75,17 +74,18 @@ public final class SuspectRechecker {
     }
 
     /**
-     * Adds a key; blocks while too many are pending.
+     * Adds a key, unless it is known already; blocks while too many are pending.
      *
-     * @param mayBeRepeated whether the key may have been added long ago. Only then is it worth the Bloom filter's false positives, which
-     *     lower the count of keys that are not equal
+     * @param mayBeRepeated whether the scan may have returned the key before. Only then is the Bloom filter asked, since its false
+     *     positives drop new suspects
      */
     public synchronized void add(byte[] key, boolean mayBeRepeated) throws InterruptedException {
         while (pendingCount >= MAX_PENDING) {
             wait();
         }
-        if (!(mayBeRepeated && forgotten != null && forgotten.mightContain(key)) && known.add(ByteBuffer.wrap(key))) {
-            writes.watch(key);
+        boolean hasVerdict = mayBeRepeated && overflow != null && overflow.mightContain(key);
+        if (!hasVerdict && known.add(ByteBuffer.wrap(key))) {
+            writes.watch(key); // tracks its changes apart from those of other keys
             pendingCount++;
             waiting.add(new Suspect(key, timeoutNanos, nanoClock.getAsLong()));
         }
@@ -112,7 +112,7 @@ public final class SuspectRechecker {
         return sides.roundTripTime().scaleBatchSize(BATCH_KEYS);
     }
 
-    /** The suspects that are due; null if none is left. */
+    /** Waits for suspects that are due, and takes them. Returns null once all keys have been added and have verdicts. */
     private synchronized @Nullable List<Suspect> awaitDue(int maxKeys) throws InterruptedException {
         while (!(complete && pendingCount == 0)) {
             long nowNanos = nanoClock.getAsLong();
@@ -149,7 +149,7 @@ public final class SuspectRechecker {
         }
         List<Both<KeyState>> states =
                 sides.readStates(toRead.stream().map(Suspect::key).toList());
-        writes.awaitReports();
+        writes.awaitReports(); // so that the changes during the read are known
         long nowNanos = nanoClock.getAsLong();
         for (int i = 0; i < toRead.size(); i++) {
             Suspect suspect = toRead.get(i);
@@ -177,13 +177,14 @@ public final class SuspectRechecker {
         if (verdict == Suspect.Verdict.EQUAL) {
             known.remove(ByteBuffer.wrap(key));
         } else if (rememberedBytes < MAX_REMEMBERED_BYTES) {
-            rememberedBytes += key.length + KEY_OVERHEAD_BYTES;
+            rememberedBytes += key.length + KEY_OVERHEAD_BYTES; // it stays in known
         } else {
             known.remove(ByteBuffer.wrap(key));
-            if (forgotten == null) {
-                forgotten = new KeyBloomFilter(Long.MAX_VALUE, MAX_REMEMBERED_BYTES, nanoClock.getAsLong());
+            if (overflow == null) {
+                long seed = nanoClock.getAsLong();
+                overflow = new KeyBloomFilter(/* expectedKeys= */ Long.MAX_VALUE, MAX_REMEMBERED_BYTES, seed);
             }
-            forgotten.add(key);
+            overflow.add(key);
         }
         notifyAll();
     }

@@ -8,10 +8,12 @@ import java.util.concurrent.TimeUnit;
 
 /** Estimates the time before which the target has every write of the source, from the replication offsets of both. Not thread-safe. */
 final class TargetLag {
-    /* The source's offsets are sampled. Once the target's offsets reach a sample, it has every write before the sample's time. A replica
-     * reports its offset exactly. Sync stores its offsets once a second, so the lag that they last showed is assumed to last until the
-     * next ones are due. A target without offsets, or whose offsets stand still because nothing feeds it, is assumed to have a fixed
-     * lag. */
+    /* Each update takes a sample of the source's offsets. Once the target's offsets reach a sample, the target has every write before
+     * that sample's time. What is returned depends on the target:
+     *
+     *     a replica, whose offsets are current           the time of the latest reached sample
+     *     fed by sync, which stores them each second     that time, extrapolated: the last lag is taken to hold until the next are due
+     *     no offsets, or stalled ones                    now, minus a fixed assumed lag */
 
     /** The assumed lag is this fraction of the time for which a key may keep changing. */
     private static final int ASSUMED_LAG_DIVISOR = 20;
@@ -36,6 +38,7 @@ final class TargetLag {
     }
 
     private record Sample(long nanos, Map<String, Long> offsets) {
+        /** Considers only the shards for which the target has an offset; there must be one. */
         boolean isReachedBy(Offsets target) {
             return !Collections.disjoint(offsets.keySet(), target.byId.keySet())
                     && offsets.entrySet().stream()
@@ -87,15 +90,16 @@ final class TargetLag {
         }
         unreached.removeIf(sample -> sample.nanos <= reachedSampleNanos);
         if (unreached.isEmpty()) {
-            lastProgressNanos = nowNanos;
+            lastProgressNanos = nowNanos; // a target that has everything is not stalled
         }
         long assumed = nowNanos - assumedNanos;
-        if (Collections.disjoint(source.keySet(), target.byId.keySet())
-                || nowNanos - lastProgressNanos > STALL_TIMEOUT.toNanos()) {
+        boolean hasStalled = nowNanos - lastProgressNanos > STALL_TIMEOUT.toNanos();
+        if (hasStalled || Collections.disjoint(source.keySet(), target.byId.keySet())) {
             return assumed;
         }
         long measured = target.areCurrent ? reachedSampleNanos : extrapolate(nowNanos);
-        return target.byId.keySet().containsAll(source.keySet()) ? measured : Math.min(measured, assumed);
+        boolean coversAllShards = target.byId.keySet().containsAll(source.keySet());
+        return coversAllShards ? measured : Math.min(measured, assumed);
     }
 
     private long extrapolate(long nowNanos) {

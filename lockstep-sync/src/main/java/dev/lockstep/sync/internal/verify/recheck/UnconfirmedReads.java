@@ -7,8 +7,9 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * The keys that have matched in a scan, until it is known that they did not change meanwhile. The others may have matched by chance, and
- * become suspects. Many batches share one wait for the source's reports. Thread-safe.
+ * Holds the keys that have matched in a scan until that match is confirmed. It counts only if the target had the key's last change before
+ * the read; any other key may have matched by chance, and becomes a suspect. Confirming needs a wait for the source's change reports, so
+ * many batches share one. Thread-safe.
  */
 public final class UnconfirmedReads {
 
@@ -35,18 +36,20 @@ public final class UnconfirmedReads {
     public BatchCheck recording(BatchCheck check) {
         return keys -> {
             long caughtUpBefore = caughtUpNanos;
-            if (writes.lastChangeNanos() >= caughtUpBefore) { // a quiet source needs no polling
+            if (writes.lastChangeNanos() >= caughtUpBefore) { // without a later change, the old time suffices
                 caughtUpBefore = writes.caughtUpNanos();
                 caughtUpNanos = caughtUpBefore;
             }
             List<byte[]> failing = check.failing(keys);
-            if (add(new Batch(without(keys, failing), caughtUpBefore))) {
+            boolean isFull = add(new Batch(without(keys, failing), caughtUpBefore));
+            if (isFull) {
                 confirm();
             }
             return failing;
         };
     }
 
+    /** @param some a subsequence of the keys */
     private static List<byte[]> without(List<byte[]> keys, List<byte[]> some) {
         if (some.isEmpty()) {
             return keys;
@@ -81,7 +84,7 @@ public final class UnconfirmedReads {
         return taken;
     }
 
-    /** Passes on those of the keys read so far that may have changed. */
+    /** Ends the wait of all keys so far: those that may have changed become suspects, and the others are equal. */
     public void confirm() throws InterruptedException {
         List<Batch> taken = take();
         writes.awaitReports();

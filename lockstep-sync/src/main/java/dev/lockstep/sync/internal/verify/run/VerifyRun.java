@@ -54,15 +54,17 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One run of a comparison between a source and a target (the two sides). Belongs to the thread that runs it, which also reports its
- * progress.
+ * One run of a comparison. Belongs to the thread that runs it, which waits for background work and reports the progress meanwhile.
+ *
+ * <p>{@link #compare} does a whole run. A cut-over instead calls {@link #open}, has {@link #compareAll} defer the keys that seem to differ,
+ * and judges them later with {@link #read} and {@link #recheck}.
  */
 public final class VerifyRun implements AutoCloseable {
     /* Per database: every key of the source is read on both sides and compared by digests, unless the QuickPass proves it equal. Then
      * the target is searched for keys that the source lacks. A key that seems to differ, or has changed around its read (a suspect), goes
      * to the SuspectRechecker, which reads it repeatedly until it is equal, different, or unsettled (it keeps changing). */
 
-    /** The threads for watching the topologies. Each side has its own event loops for reading keys. */
+    /** For watching the topologies. Each side has its own event loops for reading keys. */
     private static final int IO_THREADS = 2;
 
     private final NetworkThreads network;
@@ -80,14 +82,15 @@ public final class VerifyRun implements AutoCloseable {
     private final Map<DatabasePair, PairedReader> readers = new ConcurrentHashMap<>();
     private final AtomicLong keysInPhase = new AtomicLong();
     private final Verdicts verdicts;
+    /** Knows when the source's keys last changed, and up to when the target has caught up. */
     private final WriteMonitor writes;
+    /** Reasons why keys may have been missed, which keep the result from being equal. */
     private final List<String> coverageWarnings = new ArrayList<>();
     /** The databases of the target that have been searched for keys that the source lacks. */
     private final Set<Integer> searchedDatabases = new HashSet<>();
 
     private long comparedKeys;
 
-    /** This object closes the network threads and both sides. */
     private VerifyRun(
             NetworkThreads network, Side source, Side target, VerifySettings settings, boolean monitorsWrites) {
         this.network = network;
@@ -108,11 +111,7 @@ public final class VerifyRun implements AutoCloseable {
                 Thread.ofPlatform().daemon().name("lockstep-verify-", 1).factory());
     }
 
-    /**
-     * Connects to both sides.
-     *
-     * @param monitorsWrites false for a cut-over; see {@link WriteMonitor#NONE}
-     */
+    /** Connects to both sides. A cut-over need not monitor writes, since it stops them or compares each changed key again. */
     public static VerifyRun open(VerifySettings settings, boolean monitorsWrites) throws InterruptedException {
         LongSupplier nanoClock = System::nanoTime;
         // Start Netty on another thread: starting it clears the caller's interrupt flag.
@@ -158,7 +157,8 @@ public final class VerifyRun implements AutoCloseable {
     public void compareAll(@Nullable DeferredKeys deferred) throws InterruptedException {
         List<DatabasePair> uriDatabases = settings.databasesOfUris();
         requireTwoDeployments(uriDatabases);
-        List<Map<String, Long>> swaps = deferred == null ? swapCounts() : null;
+        boolean judgesNow = deferred == null; // otherwise the caller watches for SWAPDB, and needs the connections
+        List<Map<String, Long>> swapsBefore = judgesNow ? swapCounts() : List.of();
         Map<Integer, Long> sourceKeys = atSource.keysByDatabase();
         Map<Integer, Long> targetKeys = atTarget.keysByDatabase();
         List<DatabasePair> pairs = pairs(uriDatabases, sourceKeys, targetKeys);
@@ -169,12 +169,12 @@ public final class VerifyRun implements AutoCloseable {
                     settings.estimateInSlots(sourceKeys.getOrDefault(pair.source(), 0L)),
                     settings.estimateInSlots(targetKeys.getOrDefault(pair.target(), 0L)));
             compareDatabase(pair, totals, beganNanos, deferred);
-            if (deferred == null) {
+            if (judgesNow) {
                 source.disconnect(pair.source());
                 target.disconnect(pair.target());
             }
         }
-        if (swaps != null && !swaps.equals(swapCounts())) {
+        if (judgesNow && !swapsBefore.equals(swapCounts())) {
             coverageWarnings.add(
                     "a client ran SWAPDB during the comparison, so keys may have been missed. Compare again");
         }
@@ -190,7 +190,8 @@ public final class VerifyRun implements AutoCloseable {
         long total = settings.estimateInSlots(sourceKeys.getOrDefault(database, 0L));
         BackgroundTasks.Task report = () -> settings.listener()
                 .onProgress(new VerifyProgress(Phase.COMPARE, database, 0, total, 0, 0, 0, elapsed()));
-        if (!BackgroundTasks.join(inBackground(writes::start), report)) {
+        boolean hasCaughtUp = BackgroundTasks.join(inBackground(writes::start), report);
+        if (!hasCaughtUp) {
             coverageWarnings.add("the target lags behind the source by more than the patience, so keys may have matched"
                     + " by chance. Compare again when it has caught up, or increase --patience");
         }
@@ -207,19 +208,20 @@ public final class VerifyRun implements AutoCloseable {
         return counts;
     }
 
-    /** Whether the selection misses all keys of a source that has some. Looks at all slots, since one member's share may well be empty. */
+    /** Called if no key was compared: whether the source has keys, but the selection misses them all. */
     private boolean selectsNothing(List<DatabasePair> pairs, Set<Integer> databasesWithKeys)
             throws InterruptedException {
         if (!settings.hasSelection()) {
             return false;
         }
+        // A run on only some slots may well find nothing, so it looks for selected keys in all slots.
         boolean isShare = !settings.slots().equals(SlotSets.all());
         List<Integer> selected = pairs.stream()
                 .map(DatabasePair::source)
                 .filter(databasesWithKeys::contains)
                 .toList();
-        return !(isShare && sourceHasKey(selected, settings.filter()))
-                && sourceHasKey(databasesWithKeys, KeyFilter.ALL);
+        boolean selectsElsewhere = isShare && sourceHasKey(selected, settings.filter());
+        return !selectsElsewhere && sourceHasKey(databasesWithKeys, KeyFilter.ALL);
     }
 
     /** Unlike the server's count, this leaves out Lockstep's own keys. */
@@ -233,12 +235,7 @@ public final class VerifyRun implements AutoCloseable {
         return false;
     }
 
-    /**
-     * Reads these keys once on both sides. Any thread may call it.
-     *
-     * @param names the source's key names, by source database
-     * @param round collects each key's type, expiry and digest on both sides
-     */
+    /** Reads these keys, given by their source databases and names, once on both sides into the round. Any thread may call it. */
     public void read(Map<Integer, List<byte[]>> names, ComparisonRound round) throws InterruptedException {
         BatchExecutor batches =
                 new BatchExecutor(threads, roundTripTime(), source.shards().size());
@@ -256,7 +253,6 @@ public final class VerifyRun implements AutoCloseable {
         batches.await();
     }
 
-    /** The longer round-trip time of the two sides. */
     public RoundTripTime roundTripTime() {
         return source.roundTripTime().max(target.roundTripTime());
     }
@@ -330,7 +326,6 @@ public final class VerifyRun implements AutoCloseable {
                         .toList();
     }
 
-    /** Returns the cached reader that reads a key on both sides concurrently, or creates it. */
     private PairedReader readerFor(DatabasePair pair) throws InterruptedException {
         PairedReader known = readers.get(pair);
         if (known == null) {
@@ -377,17 +372,18 @@ public final class VerifyRun implements AutoCloseable {
         return numbers.stream().map(this::pair).toList();
     }
 
-    /**
-     * Compares one database in three phases: COMPARE scans the source, EXTRA scans the target for keys that the first scan has not seen, and
-     * SETTLE waits for the suspects' verdicts. Each scan returns the slots in which a migration may have hidden keys.
-     */
+    /** Compares one database in the three phases that the progress shows. Suspects are rechecked in the background throughout. */
     private void compareDatabase(DatabasePair pair, Both<Long> totals, long beganNanos, @Nullable DeferredKeys deferred)
             throws InterruptedException {
         PairedReader sides = readerFor(pair);
         Recheck recheck = new Recheck(pair, sides, settings.settleTimeout(), deferred);
         QuickPass quickPass = new QuickPass(source, target, pair, settings.map(), hashKey);
-        ExtraKeySearch extraKeys = new ExtraKeySearch(
-                quickPass, sides, totals.source(), hashKey.first(), searchedDatabases.add(pair.target()));
+        // If several source databases are mapped to this target database, only the first reports its extra keys.
+        boolean reportsExtraKeys = searchedDatabases.add(pair.target());
+        ExtraKeySearch extraKeys =
+                new ExtraKeySearch(quickPass, sides, totals.source(), /* seed= */ hashKey.first(), reportsExtraKeys);
+
+        // COMPARE: scan the source. A key becomes a suspect if it fails both checks, or has changed around its read.
         KeyScan ofSource = new KeyScan(
                 source, pair.source(), settings.filter(), settings.slots(), settings.settleTimeout(), rate, threads);
         BatchExecutor.Work addSuspects = names -> recheck.add(names, ofSource.hasRepeated());
@@ -396,14 +392,15 @@ public final class VerifyRun implements AutoCloseable {
                 extraKeys::markCompared, reads.recording(quickPass::notProvenEqual), reads.recording(sides::unequal));
         Future<BitSet> comparing = inBackground(() -> {
             BitSet missedSlots = scan(ofSource, equality, addSuspects);
-            reads.confirm();
+            reads.confirm(); // for the last matches
             return missedSlots;
         });
         warnOfMissedSlots(source, recheck.await(comparing, Phase.COMPARE, totals.source()));
         comparedKeys += ofSource.keyCount();
         keysInPhase.set(0);
-        // The patterns match source names. If keys are renamed, scan all keys; sourceNames() drops those that are
-        // not selected.
+
+        // EXTRA: scan the target for keys that the source lacks, or that the first scan has not seen. Patterns match
+        // source names, so if keys are renamed, all are scanned, and sourceNames drops the unselected ones.
         KeyFilter filter = settings.map().renamesKeys() ? KeyFilter.ALL : settings.filter();
         KeyScan ofTarget = new KeyScan(
                 target, pair.target(), filter, settings.slotsAtTarget(), settings.settleTimeout(), rate, threads);
@@ -412,13 +409,15 @@ public final class VerifyRun implements AutoCloseable {
                 inBackground(() -> scan(ofTarget, existence, names -> recheck.add(names, ofTarget.hasRepeated())));
         warnOfMissedSlots(target, recheck.await(searching, Phase.EXTRA, totals.target()));
         writes.awaitReports();
-        if (writes.lastChangeNanos() >= beganNanos) {
+        if (writes.lastChangeNanos() >= beganNanos) { // only then can there be keys that the first scan has not seen
             String overflow = extraKeys.describeOverflow(pair.source(), ofSource.keyCount());
             if (overflow != null) {
                 coverageWarnings.add(overflow);
             }
         }
         keysInPhase.set(0);
+
+        // SETTLE: wait until every suspect has a verdict.
         recheck.awaitVerdicts();
     }
 
@@ -432,8 +431,7 @@ public final class VerifyRun implements AutoCloseable {
     /**
      * Checks the keys of a scan. The full checks have their own threads, so that their round trips overlap those of the quick checks.
      *
-     * @param addSuspects is also called for a batch without suspects, so that it can end the scan
-     * @return the slots in which keys may have been missed
+     * @return the slots in which a migration may have hidden keys
      */
     private BitSet scan(KeyScan scan, Checks checks, BatchExecutor.Work addSuspects) throws InterruptedException {
         BatchExecutor fullChecks =
@@ -445,7 +443,7 @@ public final class VerifyRun implements AutoCloseable {
                 List<byte[]> unproven = checks.quick.failing(names);
                 keysInPhase.addAndGet(names.size() - unproven.size());
                 fullChecks.throwIfFailed();
-                addSuspects.process(List.of());
+                addSuspects.process(List.of()); // lets DeferredKeys abort the scan, even if all keys are equal
                 for (List<byte[]> part : BatchExecutor.split(unproven, BatchExecutor.BATCH_KEYS)) {
                     fullChecks.submit(part, keys -> {
                         addSuspects.process(checks.full.failing(keys));

@@ -42,7 +42,6 @@ public record VerifySettings(
         BitSet slots,
         VerifyListener listener) {
 
-    /** Returns these settings with the slots restricted to the given set. */
     public VerifySettings inSlots(BitSet others) {
         BitSet both = (BitSet) slots.clone();
         both.and(others);
@@ -115,7 +114,7 @@ public record VerifySettings(
         byte[] name = map.sourceName(atTarget);
         boolean isCompared = name != null
                 && filter.selectsUserKey(name)
-                && KeyFilter.ALL.selectsUserKey(atTarget)
+                && KeyFilter.ALL.selectsUserKey(atTarget) // not a metadata key
                 && slots.get(KeySlot.of(name));
         return isCompared ? name : null;
     }

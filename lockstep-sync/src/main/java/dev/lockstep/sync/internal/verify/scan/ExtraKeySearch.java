@@ -9,8 +9,8 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks the keys of the target once the source has been scanned. It is not enough that the source has such a key: if it was created behind
- * the scan, its value has not been compared yet. Thread-safe.
+ * Checks the keys of the target once the source has been scanned. A key is a suspect if the source lacks it (an extra key), or if the
+ * source's scan has not seen it: it was then created behind that scan, and its value has not been compared. Thread-safe.
  */
 public final class ExtraKeySearch {
 
@@ -23,7 +23,7 @@ public final class ExtraKeySearch {
     private final KeyBloomFilter compared;
     private final boolean reportsExtraKeys;
 
-    /** @param reportsExtraKeys false if the search for another merged database has reported them */
+    /** @param reportsExtraKeys false if another source database is mapped to the same target database, and its search has reported them */
     public ExtraKeySearch(
             QuickPass quickPass, PairedReader sides, long expectedKeys, long seed, boolean reportsExtraKeys) {
         this.reportsExtraKeys = reportsExtraKeys;
@@ -38,14 +38,14 @@ public final class ExtraKeySearch {
         return names;
     }
 
-    /** Returns the keys that need {@link #findSuspects}. */
+    /** The cheap first check. If none of the keys can be extra, only the uncompared ones need {@link #findSuspects}; otherwise all do. */
     public List<byte[]> findCandidates(List<byte[]> names) throws InterruptedException {
         return !reportsExtraKeys || quickPass.allExistAtSource(names)
                 ? names.stream().filter(this::isUncompared).toList()
                 : names;
     }
 
-    /** Returns the keys that the source lacks, or that are new there. */
+    /** The full check: returns the keys that no source database has, and the uncompared ones that this database has. */
     public List<byte[]> findSuspects(List<byte[]> names) throws InterruptedException {
         List<byte[]> missingKeys = sides.source().missing(names);
         List<byte[]> suspects = new ArrayList<>(reportsExtraKeys ? sides.missingInMerged(missingKeys) : List.of());
@@ -56,7 +56,7 @@ public final class ExtraKeySearch {
         return suspects;
     }
 
-    /** The doubt to report if the filter is so full that it takes many new keys for compared ones; otherwise null. */
+    /** A warning if the Bloom filter is so full that it takes many new keys for compared ones; otherwise null. */
     public @Nullable String describeOverflow(int database, long scannedKeys) {
         double rate = compared.falsePositiveRate();
         if (rate <= MAX_FALSE_POSITIVE_RATE) {

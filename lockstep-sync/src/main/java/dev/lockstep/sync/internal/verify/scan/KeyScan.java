@@ -37,7 +37,7 @@ public final class KeyScan {
     private final RateLimiter rate;
     private final ExecutorService threads;
 
-    /** Of each slot's last scan. */
+    /** The number of keys in each slot. A rescan replaces a slot's count, so that no key counts twice. */
     private final AtomicLongArray keysBySlot = new AtomicLongArray(KeySlot.COUNT);
 
     private volatile boolean hasRepeated;
@@ -63,7 +63,6 @@ public final class KeyScan {
      * Scans all keys. Returns the slots that were still moving after the rescan timeout, and in which keys may have been missed.
      *
      * @param roundTripTime the latency of the servers that {@code work} reads
-     * @param work processes one batch of keys
      */
     public BitSet run(RoundTripTime roundTripTime, BatchExecutor.Work work) throws InterruptedException {
         if (!side.hasDatabase(database)) {
@@ -136,7 +135,7 @@ public final class KeyScan {
             throws InterruptedException {
         ShardScan scan = new ShardScan(side, shard, database, filter.scanPattern());
         int[] found = new int[KeySlot.COUNT];
-        RecentKeys recent = null;
+        RecentKeys recent = null; // recognizes the keys that SCAN repeats; null before the first page
         for (List<byte[]> keys = scan.next(); keys != null; keys = scan.next()) {
             if (recent == null || scan.isFirstPage()) {
                 if (recent != null) {

@@ -45,9 +45,10 @@ public final class QuickPass {
     private final KeyMapping mapping;
     private final HashKey hashKey;
 
+    // A skipper suspends a shortcut for some batches after it has failed for most keys, since those are read twice.
     private final BatchSkipper comparisons = new BatchSkipper();
     private final BatchSkipper existenceChecks = new BatchSkipper();
-    /** Equal values have different dumps if they are hash tables, or if the two releases encode their type differently. */
+    /** Some types rarely match: equal values have different dumps if they are hash tables, or the two releases encode them differently. */
     private final Map<String, BatchSkipper> skippersByType = new ConcurrentHashMap<>();
 
     private final Set<String> seenTypes = ConcurrentHashMap.newKeySet();
@@ -91,9 +92,10 @@ public final class QuickPass {
         return unproven;
     }
 
+    /** Runs the three round trips of the table above. A key that drops out at some step stays unproven. */
     private void read(List<Key> keys, QuickReader fromSource, QuickReader fromTarget) throws InterruptedException {
         for (Key key : keys) {
-            if (key.atTarget.requestMemoryUsage(/* isExact= */ false)) {
+            if (key.atTarget.requestMemoryUsage(/* isExact= */ false)) { // false if the server does not allow it
                 key.atSource.requestType();
             }
         }
@@ -106,7 +108,7 @@ public final class QuickPass {
                 if (key.atSource.type().equals(STRING)) {
                     key.atSource.requestString(key.atTarget.memoryUsage());
                     key.atTarget.requestString(key.atTarget.memoryUsage());
-                } else if (key.atTarget.mayDump() && key.atSource.requestMemoryUsage(/* isExact= */ true)) {
+                } else if (key.atTarget.probeDump() && key.atSource.requestMemoryUsage(/* isExact= */ true)) {
                     toDump.add(key);
                 }
             }
@@ -114,7 +116,7 @@ public final class QuickPass {
         QuickReader.execute(fromSource, fromTarget);
 
         for (Key key : toDump) {
-            if (key.atSource.isAtMost(MAX_DUMPED_BYTES) && key.atSource.mayDump()) {
+            if (key.atSource.isAtMost(MAX_DUMPED_BYTES) && key.atSource.probeDump()) {
                 key.atSource.requestDump();
                 key.atTarget.requestDump();
             }
@@ -136,7 +138,7 @@ public final class QuickPass {
             String type = key.atSource.type();
             if (bytesLeft > 0
                     && key.atTarget.isAtMost(type.equals(STRING) ? MAX_STRING_BYTES : MAX_DUMPED_BYTES)
-                    && !isFirstOf(type)
+                    && !markFirstSeen(type)
                     && !isSkipped.computeIfAbsent(type, _ -> skipperOf(type).skipNextBatch())) {
                 bytesLeft -= key.atTarget.memoryUsage();
                 selected.computeIfAbsent(type, _ -> new ArrayList<>()).add(key);
@@ -145,8 +147,11 @@ public final class QuickPass {
         return selected;
     }
 
-    /** One key of each type is read in full, so that a missing permission shows at once, and not while a cut-over pauses writes. */
-    private boolean isFirstOf(String type) {
+    /**
+     * Returns true for the first key of each type. That one is left to the full read, so that a missing permission for its commands shows
+     * at once, and not while a cut-over pauses writes.
+     */
+    private boolean markFirstSeen(String type) {
         return !seenTypes.contains(type) && seenTypes.add(type);
     }
 

@@ -53,6 +53,7 @@ final class QuickReader implements AutoCloseable {
             this.permissions = permissions;
         }
 
+        /** Returns whether the server allows commands of this name. The first time, it sends this one at once to find out. */
         boolean probe(ReadCommand command) throws InterruptedException {
             return permissions.probe(connection, command);
         }
@@ -90,7 +91,7 @@ final class QuickReader implements AutoCloseable {
         this.side = side;
         this.database = database;
         this.hashKey = hashKey;
-        side.onReadStarted();
+        side.onReadStarted(); // until close(), this reader has a share of the side's budget of reply bytes
     }
 
     Read newRead(byte[] key) throws InterruptedException {
@@ -173,11 +174,7 @@ final class QuickReader implements AutoCloseable {
             server.queued.add(ReadCommand.of((text, _, _) -> type = ReadConnection.text(text), "TYPE", key));
         }
 
-        /**
-         * Returns false if the server does not allow it.
-         *
-         * @param isExact whether to count every element of a small collection, and not only the server's default sample
-         */
+        /** Returns false if the server does not allow it. An exact request counts every element of a small collection, not a sample. */
         boolean requestMemoryUsage(boolean isExact) throws InterruptedException {
             ReplyHandler handler = ReplyHandler.ofInteger(bytes -> memoryUsage = bytes);
             ReadCommand usage = isExact
@@ -203,8 +200,8 @@ final class QuickReader implements AutoCloseable {
             requestExpiry();
         }
 
-        /** May send DUMP to find out, so call it only for a small value. */
-        boolean mayDump() throws InterruptedException {
+        /** Returns whether the server allows DUMP. The first call finds out by dumping this key, so call it only for a small value. */
+        boolean probeDump() throws InterruptedException {
             return server.probe(ReadCommand.of(IGNORE_REPLY, "DUMP", key));
         }
 

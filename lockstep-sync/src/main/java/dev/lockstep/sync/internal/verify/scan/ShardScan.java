@@ -51,7 +51,7 @@ public final class ShardScan {
             try {
                 ReadConnection node = side.primary(shard, database);
                 if (!node.runId().equals(cursorRunId)) {
-                    cursorRunId = node.runId();
+                    cursorRunId = node.runId(); // another process, or the first page
                     scan = new Scan(database, match);
                 }
                 Page page = new Page();
@@ -84,7 +84,7 @@ public final class ShardScan {
         return isFirstPage;
     }
 
-    /** What to do about a refusal that no retry ends; null for any other. */
+    /** The advice for a refusal that retrying cannot end; null for any other. */
     static @Nullable String advice(String refusal) {
         return switch (ErrorCode.of(refusal)) {
             case NOPERM -> "grant the user +scan";
@@ -102,7 +102,7 @@ public final class ShardScan {
             if (bytes == null) {
                 return;
             }
-            if (depth == 1) {
+            if (depth == 1) { // the reply is [cursor, [key, …]]
                 nextCursor = ReadConnection.text(bytes);
             } else {
                 keys.add(ReadConnection.copy(bytes));

@@ -59,7 +59,7 @@ public final class Pipeline {
     private void sendPage() throws InterruptedException {
         int maxUnansweredPages = ReadAhead.pagesPerRoundTrip(node.roundTripTime());
         int pageToAwait = sent.size() - 1 - maxUnansweredPages;
-        if (pageToAwait >= 0) {
+        if (pageToAwait >= 0) { // a slow server must not get ever more pages
             await(pageToAwait);
         }
         if (hasMoreToSend()) {

@@ -29,12 +29,12 @@ public final class ReadCommand {
 
     /** @param args the name, then the arguments: texts, bytes or integers */
     public static ReadCommand of(StreamedReply.ReplyHandler handler, Object... args) {
-        return new ReadCommand(handler, false, args);
+        return new ReadCommand(handler, /* optional= */ false, args);
     }
 
     /** As {@link #of}, for an optional command that a server may lack or refuse. */
     public static ReadCommand ifAllowed(StreamedReply.ReplyHandler handler, Object... args) {
-        return new ReadCommand(handler, true, args);
+        return new ReadCommand(handler, /* optional= */ true, args);
     }
 
     void writeTo(RespBuffer out) {
@@ -58,17 +58,14 @@ public final class ReadCommand {
         return optional;
     }
 
-    /**
-     * Creates an ASKING command. Its expected reply size is 0, so that a {@link Pipeline}, which splits commands by that size, never
-     * separates it from the next command.
-     */
+    /** Creates an ASKING. A {@link Pipeline} splits commands by their expected sizes, so a size of 0 keeps it with the next command. */
     public static ReadCommand asking() {
         ReadCommand asking = of(StreamedReply.ReplyHandler.IGNORE_TEXT, "ASKING");
         asking.expectedBytes = 0;
         return asking;
     }
 
-    /** Sets the estimated payload size of the reply. The key counts too, since its name may be as long as any value. */
+    /** Sets the estimated payload size of the reply. The key's length is added, since a name may take as much memory as a value. */
     public ReadCommand expecting(long bytes) {
         expectedBytes = SHORT_REPLY_BYTES + bytes + keyBytes();
         return this;

@@ -85,7 +85,7 @@ public final class ReadConnection implements Primaries.Connection {
             throws InterruptedException {
         ReplyDispatcher replies = new ReplyDispatcher();
         ServerLink link = connect(loops, deployment, address, replies);
-        link.stream(replies::read);
+        link.stream(replies::read); // from here on, the dispatcher gets the raw input
         ReadConnection node = new ReadConnection(address, link, replies, replyTimeout(deployment), nanoClock);
         if (database != 0) {
             node.select(database);
@@ -94,7 +94,7 @@ public final class ReadConnection implements Primaries.Connection {
         return node;
     }
 
-    /** Leaves time for two more attempts. */
+    /** A third of the time for which failures are retried, which leaves room for two more attempts. */
     static Duration replyTimeout(Deployment deployment) {
         return deployment.timeout().dividedBy(3);
     }
@@ -154,6 +154,7 @@ public final class ReadConnection implements Primaries.Connection {
 
     /** Handles the reply to COMMAND INFO, which has an array for each known command, and a null for each other. */
     private static final class KnownCommands implements ReplyHandler {
+        /** The positions of the known commands in the request. */
         final BitSet indexes = new BitSet();
 
         @Override
@@ -238,7 +239,7 @@ public final class ReadConnection implements Primaries.Connection {
         PendingBatch sent = new PendingBatch(commands);
         synchronized (replies) { // the queue must have the order of the writes
             replies.expect(sent);
-            // The link expects 0 replies, because the ReplyDispatcher decodes its raw input.
+            // The link is told to expect 0 replies, because the ReplyDispatcher decodes them.
             link.send(requests, 0, _ -> {});
         }
         return sent;
@@ -271,7 +272,7 @@ public final class ReadConnection implements Primaries.Connection {
                     unanswered.remove();
                 }
             } catch (RuntimeException e) {
-                // At once, since more input can arrive before the link has closed.
+                // The exception closes the link, but more input can arrive before that. So fail the commands now.
                 onClosed(Message.verbatim(Causes.rootMessage(e)));
                 throw e;
             }
@@ -307,7 +308,7 @@ public final class ReadConnection implements Primaries.Connection {
                 }
                 String refusal = command.refusal();
                 if (refusal != null && ErrorCode.of(refusal) == ErrorCode.NOAUTH) {
-                    throw new IllegalStateException("the credentials have expired");
+                    throw new IllegalStateException("the credentials have expired"); // a new connection logs in again
                 }
             }
             long nowNanos = nanoClock.getAsLong();

@@ -28,16 +28,14 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The source or the target of a comparison. Routes keys to its primaries, and caches one connection per server and database. Thread-safe.
+ * The source or the target of a comparison. Routes keys to its primaries, caches one connection per server and database, and divides a
+ * budget of reply bytes among concurrent reads. Thread-safe.
  */
 public final class Side implements AutoCloseable {
 
     private record ConnectionKey(NodeAddress address, int database) {}
 
-    /**
-     * The limit on the reply bytes that all concurrent reads may have outstanding. It bounds the servers' output buffers, and the names
-     * kept on the heap.
-     */
+    /** The limit on the outstanding reply bytes of all reads. It bounds the servers' output buffers, and the names kept on the heap. */
     private static final long MAX_IN_FLIGHT_BYTES =
             Math.min(32 << 20, Runtime.getRuntime().maxMemory() / 8);
 
@@ -77,7 +75,7 @@ public final class Side implements AutoCloseable {
             return new Side(name, deployment, nanoClock, TopologyWatcher.open(deployment, resources, nanoClock));
         } catch (TopologyException e) {
             if (deployment.mode() == Deployment.Mode.STANDALONE && e.kind() == TopologyException.Kind.NO_PRIMARY) {
-                Side replica = new Side(name, deployment, nanoClock, null);
+                Side replica = new Side(name, deployment, nanoClock, /* watcher= */ null);
                 if (replica.connectOrClose()) {
                     return replica;
                 }
@@ -88,7 +86,7 @@ public final class Side implements AutoCloseable {
 
     private boolean connectOrClose() throws InterruptedException {
         try {
-            connection(deployment.seeds().getFirst(), 0);
+            connection(deployment.seeds().getFirst(), /* database= */ 0);
             return true;
         } catch (RedisException e) {
             close();
@@ -113,7 +111,6 @@ public final class Side implements AutoCloseable {
         return database == 0 || !isCluster() || databases.contains(database);
     }
 
-    /** Records that this cluster supports the given database. */
     void addDatabase(int database) {
         databases.add(database);
     }
@@ -223,11 +220,7 @@ public final class Side implements AutoCloseable {
         }
     }
 
-    /**
-     * The connection to a server, which is made if there is none.
-     *
-     * @throws RedisException if it cannot be made
-     */
+    /** Returns the open connection to a server, or makes one. Throws {@link RedisException} if that fails. */
     public ReadConnection connection(NodeAddress address, int database) throws InterruptedException {
         ConnectionKey endpoint = new ConnectionKey(address, database);
         synchronized (connections) {
@@ -280,9 +273,8 @@ public final class Side implements AutoCloseable {
         loops.shutdownGracefully(0, 1, TimeUnit.SECONDS).awaitUninterruptibly(2, TimeUnit.SECONDS);
     }
 
-    /** The deployment, its password masked. */
     @Override
     public String toString() {
-        return name + " " + deployment;
+        return name + " " + deployment; // the deployment masks its password
     }
 }

@@ -27,8 +27,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Queries the primaries of the source or the target of a comparison for metadata: key counts, command statistics, slots and function
- * libraries.
+ * Queries the primaries of one side for metadata, such as key counts, command statistics and slots, and retries if they cannot be reached.
+ * It also reads and compares function libraries.
  */
 public final class SideInspector {
 
@@ -66,10 +66,7 @@ public final class SideInspector {
         return ids;
     }
 
-    /**
-     * Tests with SELECT whether a cluster has this database, and if so records it in the side. A Valkey 9 cluster may have several
-     * databases.
-     */
+    /** Tests with SELECT whether a cluster has this database, as one of Valkey 9 may. If so, it records that in the side. */
     public void probeDatabase(int database) throws InterruptedException {
         if (side.hasDatabase(database) || side.shards().isEmpty()) {
             return;
@@ -107,7 +104,7 @@ public final class SideInspector {
             if (changes == null) {
                 return null;
             }
-            // A save or a restart resets the counter.
+            // A save or a restart resets the counter, so the fields that show those are included.
             counters.add(changes + " " + info.field("rdb_saves") + " " + info.field("rdb_last_save_time"));
         }
         return counters;

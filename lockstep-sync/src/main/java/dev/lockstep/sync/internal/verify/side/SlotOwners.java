@@ -33,8 +33,8 @@ public final class SlotOwners {
     /** From each shard's reply to CLUSTER NODES. */
     static SlotOwners parse(Map<String, String> nodesByShard) {
         SlotOwners owners = new SlotOwners();
-        BitSet claimed = new BitSet();
-        BitSet assigned = new BitSet();
+        BitSet claimed = new BitSet(); // by a primary for itself
+        BitSet assigned = new BitSet(); // to any node, in the view of any primary
         nodesByShard.forEach((shard, nodes) -> {
             for (NodeLine line : NodeLine.parseAll(nodes)) {
                 BitSet slots = line.slots();
@@ -45,7 +45,7 @@ public final class SlotOwners {
                     owners.claims.put(shard, new Claim(slots, importing, line.epoch()));
                     owners.unstable.or(importing);
                     line.migrating().keySet().forEach(owners.unstable::set);
-                    slots.stream().filter(claimed::get).forEach(owners.unstable::set);
+                    slots.stream().filter(claimed::get).forEach(owners.unstable::set); // claimed twice
                     claimed.or(slots);
                 }
             }
@@ -64,7 +64,7 @@ public final class SlotOwners {
                 .toList();
     }
 
-    /** The slots whose keys count for this shard. No slot counts for two. */
+    /** The slots whose keys count for this shard. A slot that several claim counts only for the first by name. */
     public BitSet countedAt(String shard) {
         BitSet slots = (BitSet) claims.getOrDefault(shard, NO_CLAIM).owned.clone();
         claims.forEach((other, claim) -> {

@@ -50,9 +50,8 @@ public final class StreamedReply {
         }
     }
 
-    private static final int OUTERMOST = 1;
     private static final int WINDOW_BYTES = 8 << 10;
-    private static final int LINE_END = 2;
+    private static final int CRLF_BYTES = 2;
 
     /** A copy of the input, since each access to a {@link ByteBuf} costs several checks. */
     private final byte[] window = new byte[WINDOW_BYTES];
@@ -67,8 +66,9 @@ public final class StreamedReply {
     /** Collects a string that does not fit into the window. */
     private @Nullable ByteBuf largeString;
 
-    private int[] remainingByDepth = new int[4];
+    // The open arrays, at the indexes 1 (outermost) to depth: how many elements each has, and how many are to come.
     private int[] sizeByDepth = new int[4];
+    private int[] remainingByDepth = new int[4];
     private int depth;
 
     /**
@@ -78,9 +78,9 @@ public final class StreamedReply {
      */
     public boolean read(ByteBuf in, ReadCommand command) {
         while (true) {
-            // Both methods return false if they need more input.
-            if (bulkLength < 0 ? readLine(command) : readString(in, command.handler())) {
-                if (depth == 0 && bulkLength < 0) {
+            boolean hadEnoughInput = bulkLength < 0 ? readLine(command) : readString(in, command.handler());
+            if (hadEnoughInput) {
+                if (depth == 0 && bulkLength < 0) { // no array is open, and no string has only its header
                     return true;
                 }
             } else if (in.isReadable()) {
@@ -120,12 +120,12 @@ public final class StreamedReply {
         while (end < windowEnd && window[end] != '\r') {
             end++;
         }
-        if (end + LINE_END > windowEnd) {
+        if (end + CRLF_BYTES > windowEnd) {
             return false;
         }
         require(window[end + 1] == '\n');
         byte type = window[windowStart];
-        windowStart = end + LINE_END;
+        windowStart = end + CRLF_BYTES;
         ReplyHandler handler = command.handler();
         switch (type) {
             case '+' -> emitText(handler, view.limit(end).position(start));
@@ -139,7 +139,7 @@ public final class StreamedReply {
             }
             default -> {
                 long length = parseNumber(start, end);
-                require((type == '$' || type == '*') && length >= -1 && length <= Integer.MAX_VALUE - LINE_END);
+                require((type == '$' || type == '*') && length >= -1 && length <= Integer.MAX_VALUE - CRLF_BYTES);
                 if (length < 0) {
                     emitText(handler, null);
                 } else if (type == '$') {
@@ -165,8 +165,9 @@ public final class StreamedReply {
     }
 
     private boolean readString(ByteBuf in, ReplyHandler handler) {
-        int bytes = bulkLength + LINE_END;
+        int bytes = bulkLength + CRLF_BYTES;
         if (bytes > windowEnd - windowStart) {
+            // A string that can fit into the window waits for a refill.
             return bytes > WINDOW_BYTES && readLargeString(in, handler, bytes);
         }
         int end = windowStart + bulkLength;
@@ -211,7 +212,7 @@ public final class StreamedReply {
         }
         remainingByDepth[depth] = count;
         sizeByDepth[depth] = count;
-        closeCompletedArrays(handler);
+        closeCompletedArrays(handler); // it may be empty
     }
 
     private int index() {
@@ -228,7 +229,7 @@ public final class StreamedReply {
     private void closeCompletedArrays(ReplyHandler handler) {
         while (depth > 0 && remainingByDepth[depth] == 0) {
             depth--;
-            if (depth >= OUTERMOST) {
+            if (depth > 0) { // a nested array is a completed element of its parent
                 handler.onArrayEnd(depth, index());
                 remainingByDepth[depth]--;
             }

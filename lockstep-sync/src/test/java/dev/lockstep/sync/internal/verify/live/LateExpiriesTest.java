@@ -22,7 +22,7 @@ class LateExpiriesTest {
 
     private boolean waitsAfterReading(long expiryAtSource, long now) {
         late.onKeysRead(Set.of(KEY), Map.of(KEY, Expiry.at(expiryAtSource)));
-        return late.shouldWaitForRepairs(now, PATIENCE);
+        return late.decideWhetherToWait(now, PATIENCE);
     }
 
     @Test
