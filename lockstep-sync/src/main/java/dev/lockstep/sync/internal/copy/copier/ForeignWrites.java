@@ -24,12 +24,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Notices that another client has written to the target, as an application does that has moved there without a cut-over. The copy would
- * overwrite or delete those writes. It compares the target's statistics at two times between which the copy has written nothing. Confined
- * to one thread.
+ * overwrite or delete those writes. Confined to one thread.
+ *
+ * <p>A copy that stops stores the target's numbers of keys and of write calls in the target. If either has grown by the next start, and
+ * Lockstep's own metadata cannot explain that, another client has written. A running copy compares {@link Size}s while it is idle.
  */
 public final class ForeignWrites {
 
-    /** Starts, stops and dry runs send these too, for the lease, the records and their probes. */
+    /** Lockstep sends these even while it copies nothing: for its lease, its records, and to test its permissions. */
     private static final Set<String> OWN_COMMANDS =
             Set.of("set", "hset", "incr", "del", "unlink", "pexpire", "hdel", "restore", "zadd", "zremrangebyscore");
 
@@ -49,7 +51,7 @@ public final class ForeignWrites {
         static final Calls NONE = new Calls(0, 0);
 
         static Calls of(Map<String, Long> calls) {
-            // Each start takes the lease with one SET and one INCR, and a refused one may be repeated for hours.
+            // Each attempt to start sends one SET and one INCR. These cancel out, since attempts may go on for hours.
             long sets = calls.getOrDefault("set", 0L) - calls.getOrDefault("incr", 0L) + calls.getOrDefault("hset", 0L);
             long other = calls.entrySet().stream()
                     .filter(command -> WriteDetector.isKnownToWrite(command.getKey())
@@ -65,7 +67,7 @@ public final class ForeignWrites {
         }
     }
 
-    /** The lease and a cut-over request come and go. */
+    /** How many of Lockstep's own keys, such as the lease and a cut-over request, may appear while it copies nothing. */
     private static final long MAX_OWN_KEYS = 5;
 
     /**
@@ -101,7 +103,7 @@ public final class ForeignWrites {
         return !options.selection.sharesTarget() && options.eventualMember().isOnly();
     }
 
-    /** Call it when the copy has stopped, if foreign writes {@link #areDetectable}. */
+    /** Stores the key count, and "runId sets other" for each server. Call it after a stop, if foreign writes {@link #areDetectable}. */
     public void onStop() throws RetryLaterException, InterruptedException {
         if (metadata.read(Field.SOURCE) != null) {
             StringJoiner servers = new StringJoiner(",");
@@ -112,7 +114,7 @@ public final class ForeignWrites {
     }
 
     /**
-     * Call it before the copy starts to write, and before a full copy.
+     * Checks for foreign writes, and then deletes the stored evidence. Call it before the copy starts to write, and before a full copy.
      *
      * @throws SourceLostDataException if there are foreign writes, and the user has not accepted their loss
      */
@@ -129,7 +131,7 @@ public final class ForeignWrites {
 
     /** Why {@link #check} would fail; null if it would not. It only reads. */
     public @Nullable String findRefusal(SourceLossGuard guard) throws RetryLaterException, InterruptedException {
-        return areKnown() && !guard.isLossAccepted()
+        return hasEvidence() && !guard.isLossAccepted()
                 ? "Another client has written to the target, and sync could overwrite or delete those writes. It has"
                         + " stopped, and has removed nothing. If the application uses the target, end the copy with lockstep"
                         + " cut-over --source-lost. To give up those writes, restart sync with "
@@ -137,16 +139,16 @@ public final class ForeignWrites {
                 : null;
     }
 
-    /** Makes the next start or full copy ask for consent. */
+    /** Notes in the target that there are foreign writes, so that the next start or full copy asks for consent. */
     public void record() throws RetryLaterException, InterruptedException {
         metadata.write(Field.FOREIGN_WRITES, "1");
     }
 
-    private boolean areKnown() throws RetryLaterException, InterruptedException {
+    private boolean hasEvidence() throws RetryLaterException, InterruptedException {
         if (metadata.read(Field.FOREIGN_WRITES) != null) {
             return true;
         }
-        // Unlike the calls, the number of keys survives a restart.
+        // Unlike the calls, the number of keys survives a restart of the target.
         String keysAtStop = metadata.read(Field.STOP_KEYS);
         if (keysAtStop != null && target.keyCount() > Long.parseLong(keysAtStop) + MAX_OWN_KEYS) {
             return true;
@@ -158,11 +160,11 @@ public final class ForeignWrites {
                                 server.getValue().exceed(baseline.getOrDefault(server.getKey(), server.getValue())));
     }
 
-    /** The calls that each server had when the copy last wrote, as far as they are known. */
+    /** The calls that each server had when the copy last wrote, by run ID. A server that is not listed cannot be judged. */
     private Map<String, Calls> readBaseline() throws RetryLaterException, InterruptedException {
         Map<String, Calls> byRunId = new HashMap<>();
         if (areDetectable(options) && metadata.read(Field.SOURCE) != null) {
-            // A server that the copy has never seen, and that has never been a replica, has only had others' writes.
+            // A process that is new to the copy, and has never been a replica, got all its writes from other clients.
             InfoText info = target.recordsConnection().facts().info();
             String runId = String.valueOf(info.field("run_id"));
             if (lease.pin().isNewProcess(runId) && "0".equals(info.field("total_net_repl_input_bytes"))) {

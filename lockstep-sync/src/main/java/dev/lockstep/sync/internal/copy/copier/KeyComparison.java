@@ -23,6 +23,8 @@ final class KeyComparison {
     /** Larger values are not compared, since reading them would block the servers. */
     private static final long MAX_VALUE_BYTES = 8 << 20;
 
+    private static final long BATCH_BYTES = MAX_VALUE_BYTES / 4;
+
     /** The size that is assumed if a server refuses MEMORY USAGE. */
     private static final long UNKNOWN_SIZE_BYTES = 64 << 10;
 
@@ -60,7 +62,7 @@ final class KeyComparison {
         return changed;
     }
 
-    /** Compares keys of the database that the target's connection has selected. */
+    /** Compares keys of the database that the target's connection has selected, in each source database that is mapped to it. */
     void add(ServerConnection target, int database, List<byte[]> names, boolean comparesValues)
             throws RetryLaterException, InterruptedException {
         List<DatabaseKey> keys = names.stream()
@@ -79,7 +81,7 @@ final class KeyComparison {
                     error -> error.code().isRedirect());
             List<DatabaseKey> present = new ArrayList<>();
             for (int i = 0; i < keys.size(); i++) {
-                // A redirect means that the key's slot is moving to another shard.
+                // After a redirect the key counts as present, since its slot is moving to another shard.
                 if (expiries.get(i).number(NO_EXPIRY) != ExpiryQuery.NO_SUCH_KEY && absent.remove(keys.get(i))) {
                     present.add(keys.get(i));
                 }
@@ -88,14 +90,15 @@ final class KeyComparison {
                 compareValues(target, sourceDatabase, present);
             }
         }
-        countUnexpired(target, absent);
+        countMissing(target, absent);
     }
 
     private byte[] sourceName(DatabaseKey key) {
         return targetAccess.selection().toSourceKeys(key).getFirst().bytes();
     }
 
-    private void countUnexpired(ServerConnection target, Set<DatabaseKey> absent)
+    /** A key that the source lacks counts as missing unless it is about to expire in the target too. */
+    private void countMissing(ServerConnection target, Set<DatabaseKey> absent)
             throws RetryLaterException, InterruptedException {
         List<ExpiryQuery.PendingExpiry> expiries = absent.stream()
                 .map(key -> target.expiryQuery().send(target, key.bytes()))
@@ -124,7 +127,7 @@ final class KeyComparison {
                 batch.add(keys.get(i));
                 batchBytes += bytes;
             }
-            if (batchBytes >= MAX_VALUE_BYTES / 4 || i == keys.size() - 1) {
+            if (batchBytes >= BATCH_BYTES || i == keys.size() - 1) {
                 compareBatch(target, sourceDatabase, batch);
                 batch.clear();
                 batchBytes = 0;
@@ -150,7 +153,7 @@ final class KeyComparison {
         return source.callInDatabase(
                 database,
                 keys.stream().map(key -> command.apply(sourceName(key))).toList(),
-                error -> true);
+                _ -> true); // an error only leaves its key uncompared
     }
 
     private static List<Reply> askTarget(

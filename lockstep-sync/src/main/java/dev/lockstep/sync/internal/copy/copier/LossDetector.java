@@ -32,8 +32,9 @@ import org.slf4j.LoggerFactory;
  * Finds out whether a source shard has come back without writes that the target has, before a full copy would remove them there. Confined
  * to one thread.
  *
- * <p>The replication history decides where it can. Otherwise the data is compared, and the source has lost writes if more keys differ than
- * it has changed since it started. A failover may cost the last writes, so after one the copy stops only if most keys are gone.
+ * <p>The replication IDs and offsets decide where they can. Otherwise the keys are compared. A <em>strict</em> comparison finds a loss if
+ * more keys differ than the source has changed since it started. A failover may cost the last writes, so after one, and for a copy that has
+ * never been live, the comparison finds a loss only if most keys are gone.
  */
 public final class LossDetector {
 
@@ -71,7 +72,7 @@ public final class LossDetector {
         }
     }
 
-    /** Describes the loss and the ways out; null if there is none, or the user accepts it. It only reads. */
+    /** Describes the loss and the ways out; null if there is none, or the user accepts it. Unlike {@link #check}, it records nothing. */
     public @Nullable String findLoss(ServerConnection primary, BitSet slots)
             throws RetryLaterException, InterruptedException {
         String evidence = guard.isLossAccepted() ? null : findEvidence(primary, slots);
@@ -89,6 +90,7 @@ public final class LossDetector {
         return compare(primary, primary.facts().version(), slots, /* isStrict= */ false);
     }
 
+    /** Why the primary seems to have lost writes, as a clause for the user; null if it does not. */
     private @Nullable String findEvidence(ServerConnection primary, BitSet slots)
             throws RetryLaterException, InterruptedException {
         List<ShardRecord> records = store.readCopyRecord().shards().stream()
@@ -99,7 +101,7 @@ public final class LossDetector {
                         .anyMatch(record ->
                                 record.phase() == ShardRecord.Phase.LIVE || record.phase() == ShardRecord.Phase.BEHIND);
         if (records.isEmpty() && !wasLive && !guard.hasRecordedLoss()) {
-            return null;
+            return null; // nothing has been copied
         }
         InfoText info = primary.call("INFO").info();
         SourceHistory history = SourceHistory.of(info);
@@ -113,14 +115,14 @@ public final class LossDetector {
         if (guard.hasRecordedLoss()) {
             return "an earlier run found that, and no server with those writes has taken over";
         }
-        // Until the first full copy is done, the target may hold the keys that the user wants replaced.
-        boolean isRecognised = !history.process().runId().isEmpty();
-        if (!wasLive && (options.existing != Existing.FAIL || !isRecognised)) {
+        // Until the copy has been live, the target may still hold keys that the user wants replaced.
+        boolean hasRunId = !history.process().runId().isEmpty();
+        if (!wasLive && (options.existing != Existing.FAIL || !hasRunId)) {
             return null;
         }
         LOG.info("Source node {} has a new history; checking that it has the target's data", primary);
         try {
-            boolean isStrict = wasLive && isRecognised && relation == Relation.UNKNOWN;
+            boolean isStrict = wasLive && hasRunId && relation == Relation.UNKNOWN;
             return compare(primary, ServerVersion.of(info), slots, isStrict);
         } catch (ErrorReplyException e) {
             return "it has a new history, and its keys cannot be compared (" + e.error() + ")";
@@ -129,8 +131,8 @@ public final class LossDetector {
 
     private Relation relate(SourceHistory history, List<ShardRecord> records)
             throws RetryLaterException, InterruptedException {
-        // A running server gets a new replication ID after repl-backlog-ttl without a replica. Without a record, slots
-        // may have come from a shard that is gone. With the backlog, a server also forgets that it was a replica.
+        // The process that was primary when the copy was live still has its data, even if its replication ID changed
+        // after repl-backlog-ttl without a replica. Without a record, though, slots may have come from a lost shard.
         if (!records.isEmpty()
                 && !guard.hasRecordedLoss()
                 && guard.primariesWhenLive().stream().anyMatch(history.process()::isContinuationOf)) {
@@ -141,10 +143,11 @@ public final class LossDetector {
                 return history.relationTo(record, lastWriteOffset(record));
             }
         }
+        // It knows none of the recorded IDs. That proves a loss if a restart without loss would have kept one.
         for (ShardRecord record : records) {
             Instant synced = new CopyMetadata(store, record.shardNumber()).readSyncedTime();
             if (synced != null
-                    && history.hasDroppedHistoryWithin(Duration.ofMillis(clocks.nowMillis() - synced.toEpochMilli()))
+                    && history.shouldKnowHistoryFrom(Duration.ofMillis(clocks.nowMillis() - synced.toEpochMilli()))
                     && lastWriteOffset(record) >= 0) {
                 return Relation.ROLLED_BACK;
             }
@@ -161,7 +164,7 @@ public final class LossDetector {
                         .orElse(-1L);
     }
 
-    /** @param isStrict whether the source's own changes must explain every difference */
+    /** Scans the target, and looks each key up at the primary. Returns the evidence of a loss; null if there is none. */
     private @Nullable String compare(ServerConnection primary, ServerVersion version, BitSet slots, boolean isStrict)
             throws RetryLaterException, InterruptedException {
         KeyComparison keys = new KeyComparison(primary, ExpiryQuery.of(version), targetAccess, clocks);
@@ -183,7 +186,8 @@ public final class LossDetector {
                 }
             }
         }
-        return 2 * keys.missing() > keys.total() ? describe(keys) : null;
+        boolean areMostMissing = 2 * keys.missing() > keys.total();
+        return areMostMissing ? describe(keys) : null;
     }
 
     private static boolean explains(ChangeCounts counts, KeyComparison keys) {

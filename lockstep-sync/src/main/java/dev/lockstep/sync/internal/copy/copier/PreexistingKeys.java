@@ -90,9 +90,9 @@ public final class PreexistingKeys {
         BitSet slots = new BitSet();
         KeyList[] bySlot = new KeyList[KeySlot.COUNT];
         for (Request request : requests) {
-            // A sole request, or a request that overlaps another, is left out. Closing it marks its list incomplete.
+            // A shard scans by itself if its slots overlap another's, or if it is alone, which saves the disk space.
             if (requests.size() == 1 || slots.intersects(request.slots)) {
-                request.close(); // the shard's own scan is as good, and needs no disk
+                request.close(); // marks the list as incomplete
             } else {
                 slots.or(request.slots);
                 request.slots.stream().forEach(slot -> bySlot[slot] = request.keys);
@@ -106,7 +106,7 @@ public final class PreexistingKeys {
                     selection,
                     (primary, database, keys) ->
                             keys.forEach(key -> bySlot[selection.sourceSlot(key)].add(DatabaseKey.of(database, key))));
-            // "Complete" means that a list has dropped no key. The scan stops early once no list is usable.
+            // A list that runs out of disk space becomes incomplete. The scan stops early once that is true of all.
             while (keyScan.scanNextPage() && requests.stream().anyMatch(request -> request.keys.isComplete())) {
                 abortCheck.run();
             }

@@ -13,11 +13,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The mutable progress of one source shard's copy, from which {@code SyncProgress.Lane} reports (one per shard) are built. It also notifies
- * the user's listener of phase changes and failures. The copy's thread writes it, and any thread may read it.
+ * The mutable progress of one source shard's copy, from which its report, a {@code SyncProgress.Lane}, is built. It also notifies the
+ * user's listener of phase changes and failures. The copy's thread writes it, and any thread may read it.
  *
- * <p>The lag of a PSYNC copy is the age of the oldest write that is not applied yet. It is the larger of two measures: since the
- * primary was seen to have that write, and since it arrived. The second also works while the primary cannot be polled.
+ * <p>The lag of a PSYNC copy is the age of the oldest write that the target lacks. It is the larger of two measures: the time since a poll
+ * of the primary first showed that write ({@code timeline}), and the time since the write arrived here ({@code arrivalSamples}).
  */
 public final class ShardProgress {
 
@@ -33,7 +33,7 @@ public final class ShardProgress {
     private final LongSupplier nanoClock;
     private final CopyEvents events;
     private final PrimaryTimeline timeline;
-    /** When the unapplied parts of the stream arrived, oldest first. */
+    /** When the unapplied parts of the stream arrived, oldest first. They show the lag even while the primary cannot be polled. */
     private final ArrayDeque<Sample> arrivalSamples = new ArrayDeque<>();
 
     // The figures of SyncProgress.Lane.
@@ -41,26 +41,23 @@ public final class ShardProgress {
     private long snapshotBytes;
     private long snapshotTotal = -1;
     private long keys;
-    /** The stream offset up to which the target has everything. */
-    private long appliedOffset;
-    /** The offset up to which the source's stream has been received. */
-    private long writtenOffset;
+    /** The stream offset up to which the target has everything. It stays behind {@code appliedOffset} while keys await repair. */
+    private long consistentOffset;
+
+    private long receivedOffset;
     /** The number of commands and transactions applied, or of changed keys read by a key-by-key copy. */
     private long units;
 
     private long lagMillis;
     private Message problem = Message.EMPTY;
 
-    /**
-     * When the oldest unapplied write arrived; null if there is none. A time is stored so that the reported lag keeps growing while the
-     * copy's thread is blocked.
-     */
+    /** When the oldest unapplied write arrived; null if there is none. From it the lag keeps growing while the thread is blocked. */
     private @Nullable Long behindSinceNanos;
 
-    /** As {@code appliedOffset}, but ignoring keys that await repair. It decides the phase, since a distant copy may always have some. */
-    private long processedOffset;
+    /** The offset up to which the stream is applied. Its lag decides the phase, since a distant copy may always have keys to repair. */
+    private long appliedOffset;
 
-    /** Up to when the target is known to have had all writes, or null. It dates the writes before the first poll, and during a full copy. */
+    /** When the target last had all writes; null if unknown. The lag counts from it during a full copy, and before the first poll. */
     private @Nullable Long syncedAtNanos;
 
     private long maxLiveLagMillis = Long.MAX_VALUE;
@@ -69,8 +66,8 @@ public final class ShardProgress {
     private Message reportedProblem = Message.EMPTY;
 
     private long lastSessionUnits;
-    private long furthestPosition = -1;
-    private long advancedNanos;
+    private long furthestPosition = -1; // the highest sum of applied offset and snapshot bytes
+    private long furthestPositionNanos;
 
     /** For a copy that does not poll its source's offset. */
     public ShardProgress(String shard, LongSupplier nanoClock, CopyEvents events) {
@@ -98,13 +95,13 @@ public final class ShardProgress {
         };
         boolean changed;
         synchronized (this) {
-            next = withLag(next);
+            next = demoteIfLagging(next);
             changed = next != phase;
             if (followsStream(phase) != followsStream(next)) {
                 furthestPosition = -1; // another snapshot or stream may have lower positions
             }
-            if (followsStream(phase) && !followsStream(next)) {
-                PrimaryTimeline.Sample reached = timeline.lastSampleUpTo(appliedOffset);
+            if (followsStream(phase) && !followsStream(next)) { // from now on, the lag counts from syncedAtNanos
+                PrimaryTimeline.Sample reached = timeline.lastSampleUpTo(consistentOffset);
                 if (reached != null) {
                     syncedAtNanos = reached.sentNanos();
                 }
@@ -130,15 +127,17 @@ public final class ShardProgress {
         if (!followsStream(phase)) {
             return syncedAtNanos == null ? lagMillis : millisSince(syncedAtNanos);
         }
-        return Math.max(behindSinceNanos == null ? 0 : millisSince(behindSinceNanos), primaryLagMillis(appliedOffset));
+        long arrivalLagMillis = behindSinceNanos == null ? 0 : millisSince(behindSinceNanos);
+        return Math.max(arrivalLagMillis, primaryLagMillis(consistentOffset));
     }
 
-    private SyncProgress.Phase withLag(SyncProgress.Phase recorded) {
-        return recorded == SyncProgress.Phase.LIVE && primaryLagMillis(processedOffset) > maxLiveLagMillis
+    private SyncProgress.Phase demoteIfLagging(SyncProgress.Phase recorded) {
+        return recorded == SyncProgress.Phase.LIVE && primaryLagMillis(appliedOffset) > maxLiveLagMillis
                 ? SyncProgress.Phase.CATCH_UP
                 : recorded;
     }
 
+    /** The lag of an offset by the polls. If it precedes them all, the lag is at least the time since the target was in sync. */
     private long primaryLagMillis(long offset) {
         long polledMillis = timeline.lagMillis(offset);
         return syncedAtNanos != null && timeline.lastSampleUpTo(offset) == null
@@ -162,8 +161,8 @@ public final class ShardProgress {
      * @param afterFullCopy whether the target has got a snapshot since it was last in sync
      */
     public synchronized void onStreamStart(long offset, boolean afterFullCopy) {
+        consistentOffset = offset;
         appliedOffset = offset;
-        processedOffset = offset;
         if (afterFullCopy) {
             syncedAtNanos = null;
         }
@@ -178,39 +177,42 @@ public final class ShardProgress {
     }
 
     /**
-     * Records that the stream has arrived up to {@code endOffset}, and is applied up to {@code processedOffset}.
+     * Records that the stream has arrived up to {@code endOffset}, and is applied up to {@code appliedOffset}.
      *
      * @param consistentOffset the offset up to which the target has everything; lower while keys await repair
      * @param sessionUnits the commands and transactions applied since the last reconnect
-     * @return the lag of {@code processedOffset} in milliseconds
+     * @return the lag of {@code appliedOffset} in milliseconds
      */
     public synchronized long onStreamProgress(
-            long consistentOffset, long processedOffset, long endOffset, long sessionUnits) {
+            long consistentOffset, long appliedOffset, long endOffset, long sessionUnits) {
         long nowNanos = nanoClock.getAsLong();
-        if (arrivalSamples.isEmpty()
-                || (nowNanos - arrivalSamples.peekLast().timeNanos() >= SAMPLE_INTERVAL_NANOS
-                        && endOffset > arrivalSamples.peekLast().endOffset())) {
-            arrivalSamples.add(new Sample(nowNanos, endOffset));
-        }
-        while (!arrivalSamples.isEmpty() && arrivalSamples.peek().endOffset() <= processedOffset) {
-            arrivalSamples.remove();
-        }
-        long lagNanos = processedOffset >= endOffset || arrivalSamples.isEmpty()
+        updateArrivalSamples(appliedOffset, endOffset, nowNanos);
+        long lagNanos = appliedOffset >= endOffset || arrivalSamples.isEmpty()
                 ? 0
                 : nowNanos - arrivalSamples.peek().timeNanos();
-        if (consistentOffset > appliedOffset) {
+        if (consistentOffset > this.consistentOffset) {
             reportedProblem = Message.EMPTY;
         }
         boolean isNewSession = sessionUnits < lastSessionUnits;
         units += isNewSession ? sessionUnits : sessionUnits - lastSessionUnits;
         lastSessionUnits = sessionUnits;
-        this.processedOffset = processedOffset;
-        appliedOffset = consistentOffset;
-        writtenOffset = endOffset;
+        this.appliedOffset = appliedOffset;
+        this.consistentOffset = consistentOffset;
+        receivedOffset = endOffset;
         lagMillis = lagNanos / NANOS_PER_MILLI;
         behindSinceNanos = consistentOffset >= endOffset && lagNanos == 0 ? null : (Long) (nowNanos - lagNanos);
         problem = Message.EMPTY;
-        return Math.max(lagMillis, primaryLagMillis(processedOffset));
+        return Math.max(lagMillis, primaryLagMillis(appliedOffset));
+    }
+
+    private void updateArrivalSamples(long appliedOffset, long endOffset, long nowNanos) {
+        Sample last = arrivalSamples.peekLast();
+        if (last == null || (nowNanos - last.timeNanos() >= SAMPLE_INTERVAL_NANOS && endOffset > last.endOffset())) {
+            arrivalSamples.add(new Sample(nowNanos, endOffset));
+        }
+        while (!arrivalSamples.isEmpty() && arrivalSamples.peek().endOffset() <= appliedOffset) {
+            arrivalSamples.remove();
+        }
     }
 
     /** Counts a key that a key-by-key copy read because the source reported a change. */
@@ -238,10 +240,7 @@ public final class ShardProgress {
         reportedProblem = Message.EMPTY;
     }
 
-    /**
-     * Builds the report of a key-by-key copy. It has no replication offsets, so it reports the summed name lengths of the changed keys
-     * instead: those copied, and the total.
-     */
+    /** The report of a key-by-key copy. In place of replication offsets it has the summed name lengths of the changed keys. */
     public synchronized SyncProgress.Lane toKeywiseLane(long copiedBytes, long totalBytes, long waitedMillis) {
         return new SyncProgress.Lane(
                 shard,
@@ -274,28 +273,28 @@ public final class ShardProgress {
 
     /** How much has been applied so far, of the snapshot and of the stream. */
     public synchronized long progressCounter() {
-        return appliedOffset + snapshotBytes;
+        return consistentOffset + snapshotBytes;
     }
 
     /**
-     * Whether the copy has got further than at all earlier calls in the last second, which a session that replays the stream and fails
-     * again does not. The removal of stale keys after a snapshot counts too.
+     * Samples the position, and returns whether it has reached a new maximum within the last second. So a session that replays the stream
+     * and fails again is not advancing. The removal of stale keys after a snapshot counts as advancing.
      */
-    public synchronized boolean isAdvancing() {
+    public synchronized boolean pollAdvancing() {
         boolean isSweeping =
                 phase == SyncProgress.Phase.FULL_COPY && snapshotBytes == snapshotTotal && problem.isEmpty();
-        if (isSweeping || processedOffset + snapshotBytes > furthestPosition) {
-            furthestPosition = processedOffset + snapshotBytes;
-            advancedNanos = nanoClock.getAsLong();
+        if (isSweeping || appliedOffset + snapshotBytes > furthestPosition) {
+            furthestPosition = appliedOffset + snapshotBytes;
+            furthestPositionNanos = nanoClock.getAsLong();
         }
-        return millisSince(advancedNanos) < 1_000;
+        return millisSince(furthestPositionNanos) < 1_000;
     }
 
     /** How much of a snapshot and its stream, which has arrived from {@code startOffset} to {@code endOffset}, is not applied yet. */
     public synchronized long unappliedBytes(long startOffset, long endOffset) {
         return phase == SyncProgress.Phase.FULL_COPY
                 ? Math.max(0, snapshotTotal - snapshotBytes) + endOffset - startOffset
-                : Math.max(0, endOffset - processedOffset);
+                : Math.max(0, endOffset - appliedOffset);
     }
 
     void onFatalFailure(RuntimeException reason) {
@@ -303,7 +302,7 @@ public final class ShardProgress {
     }
 
     public SyncProgress.Lane toLane() {
-        return toLane(0, phase -> Message.EMPTY, Message.EMPTY, false);
+        return toLane(/* sourceOffset= */ 0, _ -> Message.EMPTY, Message.EMPTY, /* awaitsSnapshot= */ false);
     }
 
     /**
@@ -320,19 +319,19 @@ public final class ShardProgress {
         Message stallReason = problem.isEmpty() ? externalProblem.apply(phase) : problem;
         boolean isOnlyDelayed = stallReason.isEmpty() && phase == SyncProgress.Phase.CATCH_UP && !delayReason.isEmpty();
         Message shown = isOnlyDelayed ? delayReason : stallReason;
-        long endOffset = followsStream(phase) ? Math.max(writtenOffset, sourceOffset) : writtenOffset;
-        // A primary that cannot be reached may still take writes.
-        long unknownMillis = followsStream(phase) && !stallReason.isEmpty() ? timeline.silenceMillis() : 0;
+        long endOffset = followsStream(phase) ? Math.max(receivedOffset, sourceOffset) : receivedOffset;
+        // A primary that cannot be reached may still take writes, so a long silence counts as lag.
+        long silenceMillis = followsStream(phase) && !stallReason.isEmpty() ? timeline.silenceMillis() : 0;
         return new SyncProgress.Lane(
                 shard,
-                withLag(phase),
+                demoteIfLagging(phase),
                 snapshotBytes,
                 snapshotTotal,
                 keys,
-                appliedOffset,
+                consistentOffset,
                 endOffset,
                 units,
-                Math.max(currentLagMillis(), unknownMillis > PrimaryTimeline.OVERDUE_MILLIS ? unknownMillis : 0),
+                Math.max(currentLagMillis(), silenceMillis > PrimaryTimeline.OVERDUE_MILLIS ? silenceMillis : 0),
                 shown.toString(),
                 isOnlyDelayed,
                 shown,

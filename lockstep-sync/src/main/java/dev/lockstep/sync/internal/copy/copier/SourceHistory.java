@@ -7,10 +7,10 @@ import java.time.Duration;
 import java.util.Objects;
 
 /**
- * What a primary of the source tells of the origin of its data.
+ * What a source primary's {@code INFO} tells of the origin of its data. Its <em>parent</em> is its earlier history, {@code master_replid2}.
  *
  * @param replicationId empty if the server hides it
- * @param parentEndOffset the offset up to which it has the writes of {@code master_replid2}
+ * @param parentEndOffset the offset up to which it has the parent's writes; negative if there is no parent
  * @param wasReplica whether this process has ever replicated another
  * @param keepsHistory whether a restart that loses nothing keeps the history as the parent: from Redis 7.0 on, without an append-only file
  */
@@ -36,6 +36,7 @@ record SourceHistory(
 
     static SourceHistory of(InfoText info) {
         SourceProcess process = SourceProcess.of(info, info);
+        // second_repl_offset is the first byte after the parent's stream.
         long parentEndOffset = Long.parseLong(Objects.requireNonNullElse(info.field("second_repl_offset"), "-1")) - 1;
         // Servers without this counter keep no parent through a restart, so there a parent proves a promotion.
         String replicatedBytes = info.field("total_net_repl_input_bytes");
@@ -54,9 +55,9 @@ record SourceHistory(
                 || record.replicationId().equals(process.parentReplicationId());
     }
 
-    /** Whether it has restarted since this long ago, and would {@link #knows know} its earlier history if it had lost nothing. */
-    boolean hasDroppedHistoryWithin(Duration time) {
-        return keepsHistory && !wasReplica && uptime.compareTo(time.plusSeconds(1)) <= 0;
+    /** Whether it has restarted since that long ago, and a restart without loss would have kept the history of that time as the parent. */
+    boolean shouldKnowHistoryFrom(Duration ago) {
+        return keepsHistory && !wasReplica && uptime.compareTo(ago.plusSeconds(1)) <= 0; // uptime is rounded
     }
 
     /**
@@ -71,7 +72,7 @@ record SourceHistory(
         if (wasReplica) {
             return Relation.FAILOVER;
         }
-        // Without a later write in the stream, only pings may be missing.
+        // If the target has no write after the parent's end, the source may have lost only pings.
         return lastWriteOffset > parentEndOffset ? Relation.ROLLED_BACK : Relation.UNKNOWN;
     }
 }

@@ -27,9 +27,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Starts a copy: checks source and target, acquires the lease, and prepares the target. Confined to one thread.
+ * Starts a copy: the constructor runs the checks, and {@link #start} acquires the lease and prepares the target. Confined to one thread.
  *
- * <p>The first member to start prepares the target, and stores the assignment there.
+ * <p>If members share the copy, the first to start prepares the target, and stores the slot assignment there.
  */
 final class CopyStartup {
 
@@ -51,7 +51,7 @@ final class CopyStartup {
     private final PreflightRun preflight;
     private final PsyncSupport psyncSupport;
     private final InspectedDeployment inspectedSource;
-    /** On the way back, the target is a source that a cut-over has closed. */
+    /** Whether the target refuses writes, because it was the source of an earlier cut-over that this copy reverses. */
     private final boolean isTargetClosed;
 
     CopyStartup(ServerAccess source, ServerAccess target, CopyOptions options, CopyEvents events, Clocks clocks)
@@ -65,8 +65,7 @@ final class CopyStartup {
         this.psyncSupport = preflight.awaitPsyncSupport();
         preflight.requireCopyPossible(psyncSupport);
         this.isTargetClosed = checkClosedTarget();
-        // Throws if the source is itself a copy of the target, or another copy conflicts with this copy. The result
-        // identifies the source.
+        // Throws if the source is itself a copy of the target, or another copy conflicts with this one.
         this.inspectedSource = preflight.checkOtherCopies();
         preflight.awaitTargetUnpaused();
     }
@@ -83,7 +82,7 @@ final class CopyStartup {
             try {
                 CopyRecord storedRecord =
                         options.member.isOnly() ? startAlone(parts, leaseKeeper) : startAsMember(parts, leaseKeeper);
-                parts.lease().pin().activate();
+                parts.lease().pin().activate(); // from now on, a restart refuses any other target
                 succeeded = true;
                 return new Result(parts, leaseKeeper, storedRecord, preflight.chooseMethod(psyncSupport, storedRecord));
             } finally {
@@ -101,11 +100,7 @@ final class CopyStartup {
                 target, source.deployment().toString(), effectiveOptions, events::warnNotCopied, clocks);
     }
 
-    /**
-     * Returns whether the target is closed.
-     *
-     * @throws SyncException if it is, and the copy may not overwrite it
-     */
+    /** Returns whether the target is closed. If so, it throws unless the user has allowed the copy to overwrite it. */
     private boolean checkClosedTarget() throws InterruptedException {
         CopyParts parts = newParts(options.with(next -> next.member = Member.ONLY));
         try {
@@ -142,8 +137,7 @@ final class CopyStartup {
     private CopyRecord startAsMember(CopyParts parts, LeaseKeeper leaseKeeper)
             throws RetryLaterException, InterruptedException {
         try (TargetNode metadataNode = parts.targetAccess().connectToRecords()) {
-            // Adds this copy, if it has a name, to the target's list of copies. Throws if another copy conflicts with
-            // it.
+            // Adds a named copy to the target's list of copies. Throws if another copy conflicts with it.
             parts.lease().registry().register(metadataNode.connection());
         }
         return leaseKeeper.storedRecord();

@@ -44,7 +44,7 @@ final class ForeignWriteMonitor implements AutoCloseable {
 
     private void run() {
         try {
-            while (!checkIdlePeriod()) {
+            while (!watchWhileIdle()) {
                 Thread.sleep(INTERVAL_MILLIS);
             }
         } catch (InterruptedException e) {
@@ -53,13 +53,13 @@ final class ForeignWriteMonitor implements AutoCloseable {
     }
 
     /** Watches the target for as long as the copy is idle. Returns whether it has recorded foreign writes. */
-    private boolean checkIdlePeriod() throws InterruptedException {
-        Long work = workIfIdle();
-        if (work == null || !staysIdle(work)) {
+    private boolean watchWhileIdle() throws InterruptedException {
+        Long copiedCount = copiedCountIfIdle();
+        if (copiedCount == null || !sleepAndCheckIdle(copiedCount)) {
             return false;
         }
         try {
-            if (!gainsKeys(work)) {
+            if (!gainsKeys(copiedCount)) {
                 return false;
             }
             try (TargetNodes target = targetAccess.connect()) {
@@ -74,14 +74,14 @@ final class ForeignWriteMonitor implements AutoCloseable {
         }
     }
 
-    private boolean gainsKeys(long work) throws RetryLaterException, InterruptedException {
+    private boolean gainsKeys(long copiedCount) throws RetryLaterException, InterruptedException {
         try (TargetNodes target = targetAccess.connectWithoutLease()) {
             ForeignWrites writes = newForeignWrites.apply(target);
             ForeignWrites.Size first = writes.readSize();
             ForeignWrites.Size latest = first;
-            // A write of the copy reaches the target before it is counted, so the copy must also be idle after a
-            // sample.
-            while (staysIdle(work) && latest.isComparableTo(first)) {
+            // The copy's own writes reach the target before they are counted, so it must still be idle after a sample.
+            // Sizes are not comparable if keys have moved between the target's shards.
+            while (sleepAndCheckIdle(copiedCount) && latest.isComparableTo(first)) {
                 if (latest.exceeds(first)) {
                     return true;
                 }
@@ -91,13 +91,13 @@ final class ForeignWriteMonitor implements AutoCloseable {
         }
     }
 
-    private boolean staysIdle(Long work) throws InterruptedException {
+    private boolean sleepAndCheckIdle(Long copiedCount) throws InterruptedException {
         Thread.sleep(INTERVAL_MILLIS);
-        return work.equals(workIfIdle());
+        return copiedCount.equals(copiedCountIfIdle());
     }
 
     /** The keys and commands copied so far; null unless all shards are live and have nothing to apply. */
-    private @Nullable Long workIfIdle() {
+    private @Nullable Long copiedCountIfIdle() {
         List<SyncProgress.Lane> lanes = progress.get();
         boolean isIdle = !lanes.isEmpty()
                 && lanes.stream()

@@ -64,10 +64,7 @@ public final class RunningCopy implements ControlledCopy, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RunningCopy.class);
     private static final long POLL_MILLIS = 20;
 
-    /**
-     * A copy counts as finished only if it is closed within this time after catching up. Otherwise it is taken for a standby that was meant
-     * to keep running.
-     */
+    /** A copy that is closed longer than this after it caught up is not finished, but a standby that was meant to keep running. */
     private static final Duration FINISH_WINDOW = Duration.ofMinutes(10);
 
     private final ServerAccess source;
@@ -75,29 +72,24 @@ public final class RunningCopy implements ControlledCopy, AutoCloseable {
     private final AbandonmentWatcher abandonmentWatcher;
 
     private final CopyParts parts;
-    /** Renews the lease in the background. */
     private final LeaseKeeper leaseKeeper;
-
     private final CopyEvents events;
     private final CopyMethod copyMethod;
-    /** Transfers the data: by PSYNC, or key by key ("keywise") with DUMP and RESTORE. */
+    /** Transfers the data: by PSYNC, or key by key ("keywise"). It is replaced if the copy resumes after a failed cut-over. */
     private volatile SourceCopier copier;
 
     /** Closes what the constructor opened, last first. */
     private final Deque<Runnable> closers;
 
     private final AtomicBoolean isCuttingOver = new AtomicBoolean();
-    /**
-     * The per-shard progress at the time when a cut-over stopped the copier; null while the copier runs. It is saved because a stopped
-     * copier would report its own end as a problem.
-     */
+    /** The progress when a cut-over stopped the copier, which would now report its own end as a problem; null while the copier runs. */
     private volatile @Nullable List<SyncProgress.Lane> progressAtStop;
 
     /** Why a failed cut-over has ended the copy; null if none has. */
     private volatile @Nullable String endReason;
 
-    private volatile boolean expectsLeaseRemoval;
-    private volatile boolean finished;
+    private volatile boolean expectsLeaseRemoval; // in a cut-over, member 0 deletes the other members' leases
+    private volatile boolean mustMarkFinished;
     private volatile long lastInSyncNanos;
     private volatile @Nullable CutOverRequestReceiver requestReceiver;
 
@@ -229,8 +221,8 @@ public final class RunningCopy implements ControlledCopy, AutoCloseable {
         Thread.interrupted(); // clear the interrupt that cancelled the cut-over; this thread ends anyway
         try (TargetNodes primaries = parts.targetAccess().connect()) {
             CopyRecord stored = new TargetStore(primaries).readCopyRecord();
-            // If the shards' progress records are gone, the cut-over has deleted them, and there is nothing to resume
-            // from. A member detects that by the check of its stored slot assignment instead.
+            // Without records there is nothing to resume from: the cut-over has deleted them. A member detects that by
+            // the check of its stored slot assignment instead.
             if (stored.shards().isEmpty() && parts.options().member.isOnly()) {
                 return false;
             }
@@ -312,21 +304,24 @@ public final class RunningCopy implements ControlledCopy, AutoCloseable {
             throw SyncException.from(e);
         } finally {
             if (done) {
-                parts.lease().pin().onHandedOver(start);
+                parts.lease().pin().onHandedOver(start); // keeps a restarted sync from overwriting the target
                 closers.push(task::close);
             } else {
-                // Undo the hand-over: remove the mark that blocks later copies, and again allow a member to write only
-                // while the target stores the members' slot assignment.
-                handOver.removeMark();
-                task.close();
-                parts.lease().membership().setOutlivesAssignment(false);
-                expectsLeaseRemoval = false;
-                if (progressAtStop != null && !resumeCopier()) {
-                    endReason = "Copying had already stopped when the cut-over failed. " + handOver.recoveryAdvice();
-                }
-                isCuttingOver.set(false);
+                undoCutOver(task, handOver);
             }
         }
+    }
+
+    private void undoCutOver(CutOverTask task, TargetHandOver handOver) {
+        handOver.removeMark(); // it would keep later copies out
+        task.close();
+        parts.lease().membership().setOutlivesAssignment(false); // a member needs its slot assignment to write again
+        expectsLeaseRemoval = false;
+        boolean isCopierStopped = progressAtStop != null;
+        if (isCopierStopped && !resumeCopier()) {
+            endReason = "Copying had already stopped when the cut-over failed. " + handOver.recoveryAdvice();
+        }
+        isCuttingOver.set(false);
     }
 
     /** @param proofFactory creates the comparison of source and target, which passes its result to the given consumer */
@@ -380,13 +375,16 @@ public final class RunningCopy implements ControlledCopy, AutoCloseable {
     public void finish() {
         try {
             throwIfFailed();
-            finished = requestReceiver == null && parts.nowNanos() - lastInSyncNanos < FINISH_WINDOW.toNanos();
+            boolean isStandby =
+                    requestReceiver != null || parts.nowNanos() - lastInSyncNanos >= FINISH_WINDOW.toNanos();
+            mustMarkFinished = !isStandby;
         } catch (RuntimeException e) {
             LOG.debug("Sync failed after it had caught up", e);
         }
         close();
     }
 
+    /** Stores the target's statistics, by which the next start notices other clients' writes. */
     private void recordStop() {
         if (isCuttingOver.get() || !ForeignWrites.areDetectable(parts.options())) {
             return;
@@ -408,12 +406,12 @@ public final class RunningCopy implements ControlledCopy, AutoCloseable {
     }
 
     private void markIfFinished() {
-        if (!finished) {
+        if (!mustMarkFinished) {
             return;
         }
-        finished = false;
+        mustMarkFinished = false;
         try (TargetNode metadataNode = parts.targetAccess().connectToRecords()) {
-            if (parts.lease().hasOwnDataId(metadataNode.connection())) {
+            if (parts.lease().hasOwnDataId(metadataNode.connection())) { // it is still the copy's target
                 CopyLiveness.markFinished(metadataNode.connection(), parts.metadataKeys(), parts.options().member);
             }
         } catch (RetryLaterException | OperatorNeededException e) {

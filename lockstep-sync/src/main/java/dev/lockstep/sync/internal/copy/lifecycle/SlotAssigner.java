@@ -75,7 +75,7 @@ final class SlotAssigner {
         }
     }
 
-    /** Returns the records to resume from, or deletes them if they cannot be reused. */
+    /** Returns the records that a new assignment must respect. If they cannot be reused, it deletes them and returns none. */
     private List<ShardRecord> reuseOrDeleteRecords(TargetStore store, List<Shard> shards)
             throws RetryLaterException, InterruptedException {
         List<ShardRecord> records = store.readCopyRecord().shards();

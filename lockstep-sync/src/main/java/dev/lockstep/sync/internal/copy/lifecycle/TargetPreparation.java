@@ -24,18 +24,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Prepares a target at the start of a copy. This class reads the record of any earlier copy, decides whether the copy can resume,
- * and applies the {@code --existing} policy. It refuses a target with a cut-over mark, which says that the application now owns the data.
- * Confined to one thread.
+ * Prepares a target at the start of a copy. From the record of any earlier copy, it decides whether the copy resumes. For a new copy it
+ * applies the {@code --existing} policy. It refuses a target with a cut-over mark, which says that the application now owns the data. The
+ * caller holds the lease. Confined to one thread.
  *
- * <p>The caller holds the lease. Several copies can share a target if each is <em>named</em> ({@code --copy-name}); the target's
- * <em>registry</em> lists them. The <em>selection</em> is the set of databases and key patterns to copy.
+ * <p>Copies can share a target if each is named ({@code --copy-name}) and registers there. A selection says which keys a copy takes.
  */
 final class TargetPreparation {
-    /* A copy counts as new until the target has a record of it. So if a process is killed while it flushes the target, the next one
-     * flushes it again, when there is nothing to lose. A copy that resumes keeps its data.
+    /* With --existing wipe, a copy counts as new until it stores its first record after the flush. So a process that is killed during
+     * the flush is followed by another flush, and a copy that resumes keeps its data.
      *
-     * The flush reaches the replicas before the record is written. Otherwise a failover could bring back keys that nothing would
+     * The flush reaches the replicas before that record is written. Otherwise a failover could bring back keys that nothing would
      * remove. */
 
     private static final Logger LOG = LoggerFactory.getLogger(TargetPreparation.class);
@@ -47,7 +46,7 @@ final class TargetPreparation {
     private final InspectedDeployment source;
     private final boolean wasClosed;
 
-    /** @param wasClosed whether this start has reopened the target */
+    /** @param wasClosed whether an earlier cut-over had blocked writes to the target, until this start lifted the block */
     TargetPreparation(
             CopyParts parts,
             CopyEvents events,
@@ -80,7 +79,7 @@ final class TargetPreparation {
         try (TargetNodes primaries = parts.targetAccess().connect()) {
             TargetStore store = new TargetStore(primaries);
             if (resumes) {
-                parts.newForeignWrites(primaries).check(lossGuard(store));
+                parts.newForeignWrites(primaries).check(lossGuard(store)); // throws if another client has written
                 if (isUpToDate(stored)) {
                     return stored;
                 }
@@ -93,6 +92,7 @@ final class TargetPreparation {
             if (resumes) {
                 return resume(primaries, store, stored);
             }
+            // Another deployment at the former source's address counts as that source, rebuilt.
             boolean isRebuiltSource = isOtherSource && lossGuard(store).checkOtherSource(source.configuredAddress());
             return isRebuiltSource
                     ? restartAllShards(primaries, store, stored)
@@ -135,7 +135,8 @@ final class TargetPreparation {
     private CopyRecord startNewCopy(TargetNodes primaries, TargetStore store, CopyRecord stored, boolean isOtherSource)
             throws RetryLaterException, InterruptedException {
         ExistingKeys existing = new ExistingKeys(primaries, parts.targetAccess(), parts.lease(), parts.warnings());
-        boolean ownsKeys = new OverwriteCheck(sourceAccess, primaries, parts).requireConsent(isOtherSource, wasClosed);
+        boolean mayReplaceKeys =
+                new OverwriteCheck(sourceAccess, primaries, parts).requireConsent(isOtherSource, wasClosed);
         register(store);
         if (options.existing == Existing.REPLACE) {
             long keyCount = existing.roughCount();
@@ -144,8 +145,7 @@ final class TargetPreparation {
             }
         } else if (options.existing == Existing.WIPE) {
             existing.warnOfWipe();
-            // The flush is deferred until the copy's first write, so that a copy that fails its checks leaves the
-            // data intact.
+            // The flush waits for the copy's first write, so that a copy that fails its checks leaves the data intact.
             parts.pendingWipe().request(this::wipe);
         }
         if (isOtherSource) {
@@ -158,8 +158,8 @@ final class TargetPreparation {
             store.deleteCopyRecords(); // also what the guard against lost writes knows of an earlier copy
         }
         store.write(parts.selection(), source.identity());
-        if (ownsKeys) {
-            store.markStarted(); // a restart would not find the cut-over mark any more
+        if (mayReplaceKeys) {
+            store.markStarted(); // keeps the consent for a restart, which would not find the cut-over mark
         }
         return CopyRecord.EMPTY;
     }
@@ -168,10 +168,7 @@ final class TargetPreparation {
         parts.lease().registry().register(store.connection());
     }
 
-    /**
-     * Removes the cut-over marks that the user has overridden with {@code --overwrite-cut-over}, so that a restart does not need that
-     * option again.
-     */
+    /** Removes the cut-over marks that {@code --overwrite-cut-over} has overridden, so that a restart does not need that option again. */
     void removeCutOverMarks() throws InterruptedException {
         boolean isOptionGiven = !options.overwritesCutOverUpTo.equals(Instant.EPOCH);
         if (!isOptionGiven) {
@@ -202,10 +199,7 @@ final class TargetPreparation {
         new TargetStore(primaries).write(parts.selection(), source.identity());
     }
 
-    /**
-     * Reverts {@code prepare} after a later check has failed, by deleting the records of a new copy. A copy that had begun earlier keeps
-     * its records, so that it can resume.
-     */
+    /** Reverts {@link #prepare} after a later check has failed. Only a new copy loses its records; an earlier one can still resume. */
     void undo(CopyRecord before) throws InterruptedException {
         if (!before.isStarted()) {
             try (TargetNodes primaries = parts.targetAccess().connect()) {
