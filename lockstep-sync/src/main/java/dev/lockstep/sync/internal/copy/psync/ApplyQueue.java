@@ -87,10 +87,7 @@ final class ApplyQueue<N> {
         }
     }
 
-    /**
-     * The commands that one slot commits together, with {@code endOffset} as their checkpoint. {@code parts} is the number of queue entries
-     * that they came from.
-     */
+    /** The commands that one slot commits together, from the first {@code parts} of its queue, with {@code endOffset} as checkpoint. */
     record Transaction(int slot, List<TargetCommand> commands, long endOffset, int parts) {}
 
     /** The queue of each slot, in a two-level array whose pages are allocated on demand, since a shard writes to only some of the slots. */
@@ -100,7 +97,7 @@ final class ApplyQueue<N> {
     private final Map<N, ArrayDeque<SlotQueue>> readyByNode = new HashMap<>();
 
     private final IntFunction<N> nodeOf;
-    private final ArrayDeque<PendingUnit> units = new ArrayDeque<>();
+    private final ArrayDeque<PendingUnit> units = new ArrayDeque<>(); // in stream order
     /** The checkpoints beyond the start offset that earlier sessions (before a reconnect or restart) have left. */
     private final TreeSet<Long> restoredCheckpoints = new TreeSet<>();
 
@@ -172,7 +169,7 @@ final class ApplyQueue<N> {
      * @param bySlot the unit's commands by target slot; empty if it changes nothing
      */
     void add(long endOffset, Map<Integer, List<TargetCommand>> bySlot) {
-        add(new PendingUnit(endOffset, true), bySlot);
+        add(new PendingUnit(endOffset, /* isWholeUnit= */ true), bySlot);
     }
 
     /**
@@ -182,7 +179,7 @@ final class ApplyQueue<N> {
      * @param endOffset an offset within the unit, higher than all earlier ones
      */
     void addStep(long endOffset, Map<Integer, List<TargetCommand>> bySlot) {
-        add(new PendingUnit(endOffset, false), bySlot);
+        add(new PendingUnit(endOffset, /* isWholeUnit= */ false), bySlot);
     }
 
     private void add(PendingUnit unit, Map<Integer, List<TargetCommand>> bySlot) {
@@ -191,7 +188,7 @@ final class ApplyQueue<N> {
             if (queue == null) {
                 queue = newQueue(slot, appliedOffset);
             }
-            if (queue.checkpoint < unit.endOffset) {
+            if (queue.checkpoint < unit.endOffset) { // otherwise an earlier session has applied this part
                 int size = 0;
                 for (TargetCommand command : commands) {
                     size += command.sizeBytes();
@@ -200,7 +197,7 @@ final class ApplyQueue<N> {
                 bytes += size;
                 commandCount += commands.size();
                 Part part = new Part(unit, commands, size);
-                if (queue.last == null) {
+                if (queue.last == null) { // parts stay queued until committed, so none is in flight
                     queue.first = part;
                     queue.nodeReadyQueue.add(queue);
                 } else {
@@ -216,9 +213,7 @@ final class ApplyQueue<N> {
         }
     }
 
-    /**
-     * The next transactions for a node, at most one for each slot. Only the last one may exceed the bounds.
-     */
+    /** Takes a node's next transactions, at most one for each slot, and marks them as in flight. Only the last may exceed the bounds. */
     List<Transaction> take(N node, long maxBytes, long maxTotalCommands) {
         ArrayDeque<SlotQueue> slots = readyByNode.get(node);
         List<Transaction> taken = new ArrayList<>();
@@ -277,6 +272,7 @@ final class ApplyQueue<N> {
         } else {
             queue.nodeReadyQueue.add(queue);
         }
+        // The applied offset passes the oldest units that all their slots have committed.
         for (PendingUnit first = units.peek(); first != null && first.uncommittedParts == 0; first = units.peek()) {
             appliedOffset = first.isWholeUnit ? first.endOffset : appliedOffset;
             units.remove();

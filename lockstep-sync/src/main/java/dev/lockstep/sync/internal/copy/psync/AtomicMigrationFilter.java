@@ -14,12 +14,13 @@ import dev.lockstep.sync.internal.transfer.spool.Generation;
 import dev.lockstep.topology.Message;
 import java.io.IOException;
 
-/** Removes from one source shard's stream all that an atomic slot migration adds to it. Confined to one thread. */
+/** Removes from one source shard's stream all that an atomic slot migration adds, and takes imported slots over. Confined to one thread. */
 final class AtomicMigrationFilter {
 
-    /* While slots move from shard A to shard B, A serves them, and its stream has their writes. Between two markers, B replicates
-     * commands that create each key, and then repeats A's writes. The target needs none of these: at the end marker it has the same data
-     * from A's stream, so B's copy only takes the slots over. A's copy skips the removal of the moved keys. */
+    /* While slots move from shard A to shard B, A serves them, and its stream has their writes. B's stream marks the start and the end
+     * of the import by special commands (markers). In between it creates each key, and then repeats A's writes. The target needs none of
+     * that, since it gets the same data from A's stream. So at the end marker B's copy only takes the slots over. A's copy skips the
+     * cleanup, in which A deletes the moved keys. Redis marks A's export and cleanup too, but Valkey does not. */
 
     static final RespCommand NO_OP = RespCommand.of("PING");
 
@@ -36,9 +37,9 @@ final class AtomicMigrationFilter {
     /** The replication ID under which the open imports have started. */
     private String importReplicationId;
 
-    private boolean hasUnmarkedCleanups;
+    private boolean hasUnmarkedCleanups; // as Valkey 9 has: they look like ordinary deletions
     private boolean expectsFunctionRestore;
-    private boolean positionDue;
+    private boolean positionDue; // an import has started or ended, or a cleanup has ended
     private int successMarkerBytes;
 
     AtomicMigrationFilter(
@@ -60,11 +61,11 @@ final class AtomicMigrationFilter {
         this.imports = new OpenImports(
                 recordWriter.record().imports(), recordWriter.record().database());
         this.importReplicationId = recordWriter.record().replicationId();
-        checkVersion();
+        refreshSourceVersion();
     }
 
     /** Call it from time to time, since the source may be upgraded. */
-    void checkVersion() {
+    void refreshSourceVersion() {
         hasUnmarkedCleanups =
                 hasUnmarkedCleanups || nodes.hasVersion(version -> version.isValkey() && version.atLeast(9, 0));
     }
@@ -73,8 +74,8 @@ final class AtomicMigrationFilter {
         return hasUnmarkedCleanups;
     }
 
-    /** Whether the caller must apply all earlier units before it passes this one to {@link #filter}. */
-    static boolean isBarrier(ReplicationUnit unit) {
+    /** Whether the unit makes {@link #filter} take slots over. The caller must then apply all earlier units first. */
+    static boolean completesImport(ReplicationUnit unit) {
         for (int i = 0; i < unit.commandCount(); i++) {
             SlotMigrationEvent event = SlotMigrationEvent.of(unit.command(i));
             if (event != null && event.kind() == SlotMigrationEvent.Kind.IMPORT_SUCCEEDED) {
@@ -85,16 +86,16 @@ final class AtomicMigrationFilter {
     }
 
     /**
-     * The unit as it is to be applied. Units must come in stream order.
+     * Replaces each command of a migration by {@link #NO_OP}, and acts on the markers. Units must come in stream order.
      *
      * @throws SlotsMovedException if the migration cannot be followed
      */
     ReplicationUnit filter(ReplicationUnit unit) throws RetryLaterException, InterruptedException, IOException {
-        imports.checkDatabase(unit);
+        imports.checkDatabase(unit); // throws if the database changes during an import
         if (!imports.isEmpty() && !generation.replicationIdAt(unit.endOffset()).equals(importReplicationId)) {
             throw new SlotsMovedException(Message.of("sync.slots.import-failover"));
         }
-        importLog.append(generation, unit);
+        importLog.append(generation, unit); // for the exporting shard's copy
         ReplicationUnit filtered = unit;
         for (int i = 0; i < unit.commandCount(); i++) {
             SlotMigrationEvent event = SlotMigrationEvent.of(unit.command(i));
@@ -105,7 +106,7 @@ final class AtomicMigrationFilter {
                 filtered = filtered.withCommand(i, NO_OP);
             }
         }
-        if (hasUnmarkedCleanups && exports.shouldSkip(filtered)) {
+        if (hasUnmarkedCleanups && exports.decideSkip(filtered)) {
             positionDue = exports.endsCleanup(unit);
             return unit.withCommand(0, NO_OP);
         }
@@ -114,15 +115,16 @@ final class AtomicMigrationFilter {
 
     /** Redis begins each import with the exporter's function libraries, which the target has from that shard. */
     private boolean consumeFunctionRestore(RespCommand args) {
-        boolean isLibraries =
-                expectsFunctionRestore && ReplicatedCommand.of(args) == ReplicatedCommand.FUNCTION_RESTORE;
-        expectsFunctionRestore &= !isLibraries;
-        return isLibraries;
+        if (expectsFunctionRestore && ReplicatedCommand.of(args) == ReplicatedCommand.FUNCTION_RESTORE) {
+            expectsFunctionRestore = false;
+            return true;
+        }
+        return false;
     }
 
     private void onEvent(SlotMigrationEvent event, ReplicationUnit unit, RespCommand args)
             throws RetryLaterException, InterruptedException {
-        SlotImport ended = imports.apply(event);
+        SlotImport ended = imports.apply(event); // null unless the event ends an open import
         positionDue |= event.startsOrEndsImport();
         expectsFunctionRestore = event.kind() == SlotMigrationEvent.Kind.IMPORT_STARTED;
         switch (event.kind()) {

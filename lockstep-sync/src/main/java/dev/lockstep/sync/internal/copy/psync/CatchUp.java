@@ -33,17 +33,18 @@ import org.slf4j.LoggerFactory;
 /**
  * Brings the copy of one source shard from lagging to live, by running the steps that {@link LiveDecision} chooses. Confined to one thread.
  *
- * <p>While a copy lags (stage DELAYING), it adds a long grace period to expiry times, so that the target does not expire keys that the
- * source has renewed. Once it has caught up, this class restores the true times, page by page (RESTORING). Keys that may have expired too
- * early become suspect, and are copied again (REPAIRING). The copy is then LIVE until it lags again.
+ * <p>While a copy lags (stage DELAYING), it adds grace to expiry times. Once it has caught up, a restore task writes the true times, page
+ * by page (RESTORING). Then the suspect keys are copied again (REPAIRING), and the copy is LIVE until it lags again. The restore task also
+ * runs during DELAYING if the source seems gone, since the target may have to replace it.
  *
- * <p>The stage exists only in memory. The target stores a coarser phase: CATCH_UP after a full copy, BEHIND if some keys may have grace, or
- * LIVE.
+ * <p>The phase in the record is CATCH_UP after a full copy, BEHIND if some keys may have grace, or LIVE.
  */
 final class CatchUp {
     private static final Logger LOG = LoggerFactory.getLogger(CatchUp.class);
     /** Beyond this many keys with grace, removing it takes a scan of the target. */
     private static final int MAX_LISTED_KEYS = 100_000;
+
+    private static final long KEEP_EXPIRY = -1;
 
     /** After so long without a write or a reply the source may be gone for good, and the target must be fit to replace it. */
     private static final Duration SOURCE_SILENCE = Duration.ofSeconds(5);
@@ -54,7 +55,6 @@ final class CatchUp {
         boolean runNextPage() throws RetryLaterException, InterruptedException;
     }
 
-    /** Stores the phase in the shard's progress record in the target. */
     private final ShardRecordWriter recordWriter;
     /** Rewrites the stream's commands for the target. While {@code delayExpiry} is on, it adds grace to their expiry times. */
     private final ApplyPlanner planner;
@@ -65,9 +65,7 @@ final class CatchUp {
     private final ExpiringKeys expiringKeys;
 
     private final CopySession session;
-    /** The shard's snapshot and replication stream, as buffered on disk. */
     private final Generation generation;
-
     /** Null if the source is not a cluster. */
     private final @Nullable SlotMigrationCoordinator migrations;
 
@@ -76,19 +74,13 @@ final class CatchUp {
     private final Consumer<String> warnings;
     /** When the copy fell behind; null after a full copy. */
     private @Nullable Long behindSinceNanos;
-    /**
-     * The keys used by RENAME, COPY or MOVE since the last page. They may have inherited a time with grace after the restore task passed
-     * them.
-     */
+    /** The destinations of RENAME, COPY and MOVE since the last page. They may have inherited grace after the restore task passed them. */
     private final Set<DatabaseKey> renamedKeys = new HashSet<>();
 
     /** The keys that may have grace; null if any key may. */
     private @Nullable Set<DatabaseKey> keysWithGrace;
 
-    /**
-     * The migrating slots in which the restore task has left keys with grace. It reads a time and then writes it, which could undo a write
-     * of the importing shard's copy.
-     */
+    /** The migrating slots whose keys keep their grace: restoring a time there could undo a write of the importing shard's copy. */
     private final BitSet skippedSlots = new BitSet();
 
     private long lastWriteNanos;
@@ -109,7 +101,6 @@ final class CatchUp {
         this.session = session;
         this.recordWriter = recordWriter;
         this.planner = planner;
-
         this.lateWrites = lateWrites;
         this.expiringKeys = expiringKeys;
         this.generation = generation;
@@ -119,7 +110,7 @@ final class CatchUp {
         this.lastWriteNanos = clocks.nowNanos();
         if (recordWriter.phase() == ShardRecord.Phase.CATCH_UP) {
             planner.delayExpiry(true); // every time since the full copy has grace
-        } else {
+        } else { // it is unknown how long nothing was applied, and which expiry times earlier sessions have written
             keysWithGrace = recordWriter.isLive() ? new HashSet<>() : null;
             lateWrites.invalidate();
             fallBehind();
@@ -133,10 +124,11 @@ final class CatchUp {
         behindSinceNanos = clocks.nowNanos();
     }
 
-    /** Call it with each batch of units, at least one, before it is queued for the target. */
+    /** Notes which keys a batch may give grace. Call it with each batch that has units, before it is queued for the target. */
     void inspect(List<ReplicationUnit> units) throws RetryLaterException, InterruptedException {
         expiringKeys.addFromStream(units);
-        if (LiveDecision.mayRepair(stage) || units.stream().allMatch(ReplicationUnit::isEmpty)) {
+        boolean isGraceRemoved = LiveDecision.mayRepair(stage);
+        if (isGraceRemoved || units.stream().allMatch(ReplicationUnit::isEmpty)) {
             return;
         }
         beforeWrite();
@@ -160,7 +152,7 @@ final class CatchUp {
         return millis;
     }
 
-    /** Must precede each write that may have grace. */
+    /** Must precede each write that may have grace. It stores the phase BEHIND first, so that a later process removes that grace. */
     private void beforeWrite() throws RetryLaterException, InterruptedException {
         lastWriteNanos = clocks.nowNanos();
         hasRestoredWhileSilent = false;
@@ -186,11 +178,11 @@ final class CatchUp {
         if (command == ReplicatedCommand.SWAPDB) {
             restoreTimesAgain();
         }
+        // During RESTORING new times are true, so a key gets grace only from another key, as by RENAME.
         boolean needsKeys = stage == Stage.RESTORING ? CommandExpiry.isTransferredBy(command) : keysWithGrace != null;
         if (!needsKeys) {
             return;
         }
-
         for (DatabaseKey key : CommandExpiry.keysGivenExpiry(args, database)) {
             if (targetAccess.selection().selectsUserKey(key) && key.database() < targetAccess.databaseCount()) {
                 if (stage == Stage.RESTORING) {
@@ -202,53 +194,53 @@ final class CatchUp {
     }
 
     /**
-     * Changes the stage if the stream's status calls for it. DELAYING ends when the copy keeps up and has reached the source's polled
-     * offset. Any other stage falls back to DELAYING when the lag grows or the stream stops. During RESTORING, and once the source is
-     * gone, each call also restores one page of expiry times.
+     * Changes the stage if the stream's status calls for it, and restores one page of expiry times if a restore task is running.
      *
      * @param hasStreamEnded whether a promotion has stopped the stream, and all of it is applied
      */
     void advance(StreamApplier applier, LiveDecision.StreamStatus stream, boolean hasStreamEnded)
             throws RetryLaterException, InterruptedException {
         Step step = LiveDecision.next(stage, stream, hasReachedSource(applier));
-
         if (step == Step.FALL_BEHIND) {
-            applier.drain(); // the commands that were planned with true times go first
+            applier.applyQueued(); // the commands that were planned with true times go first
             fallBehind();
         } else if (step == Step.RESTORE_TIMES) {
             planner.delayExpiry(false);
             restoreTask = newRestoreTask();
             transitionTo(Stage.RESTORING);
-        } else if (restoreTask == null && mayKeepGraceForever(hasStreamEnded)) {
+        } else if (restoreTask == null && isSourceGoneWithGraceLeft(hasStreamEnded)) {
             restoreTask = newRestoreTask();
         }
         if (restoreTask != null) {
-            applier.drain();
-            boolean hasMore = restoreTask.runNextPage();
-            newGraceRemoval(renamedKeys).run();
-            renamedKeys.clear();
-
-            if (!hasMore) {
-                restoreTask = null;
-                expiringKeys.close();
-                if (stage != Stage.RESTORING) {
-                    onRestoredWhileSilent();
-                }
-            }
+            applier.applyQueued();
+            restoreNextPage(restoreTask);
         }
         if (isAwaitingMigrations()) {
-            finishRestoring();
+            tryFinishRestoring();
         }
     }
 
-    /** Whether only the skipped slots may still have grace. */
+    private void restoreNextPage(PagedTask task) throws RetryLaterException, InterruptedException {
+        boolean hasMore = task.runNextPage();
+        newGraceRemoval(renamedKeys).run();
+        renamedKeys.clear();
+        if (!hasMore) {
+            restoreTask = null;
+            expiringKeys.close();
+            if (stage != Stage.RESTORING) {
+                onRestoredWhileSilent();
+            }
+        }
+    }
+
+    /** Whether the restore task of stage RESTORING is done, so that only the skipped slots may still have grace. */
     boolean isAwaitingMigrations() {
         return stage == Stage.RESTORING && restoreTask == null;
     }
 
-    /** Waits for the migrations of the skipped slots to end. A copy that takes a slot over from a lagging one removes the grace itself. */
-    private void finishRestoring() {
-        renamedKeys.clear(); // a key stays in its slot
+    /** Enters REPAIRING once other shards' copies have taken over all skipped slots, and with them the removal of their grace. */
+    private void tryFinishRestoring() {
+        renamedKeys.clear(); // a renamed key stays in its slot, so only skipped slots can have got grace
         if (!hasSkippedSlots()) {
             keysWithGrace = new HashSet<>();
             transitionTo(Stage.REPAIRING);
@@ -263,7 +255,7 @@ final class CatchUp {
 
     private void onRestoredWhileSilent() throws RetryLaterException, InterruptedException {
         hasRestoredWhileSilent = true;
-        // A scan of the shard's slots misses the keys of a slot that the shard is importing.
+        // A list has all keys with grace. In a cluster a scan may have missed those of a slot that is being imported.
         if ((keysWithGrace != null || session.slots().get().equals(SlotSets.all())) && !hasSkippedSlots()) {
             keysWithGrace = new HashSet<>();
             recordWriter.writePhase(ShardRecord.Phase.LIVE); // spares a promotion its scan
@@ -310,7 +302,7 @@ final class CatchUp {
         return session.source().timeline().silenceMillis() > SOURCE_SILENCE.toMillis();
     }
 
-    private boolean mayKeepGraceForever(boolean hasStreamEnded) {
+    private boolean isSourceGoneWithGraceLeft(boolean hasStreamEnded) {
         return stage == Stage.DELAYING
                 && recordWriter.phase() == ShardRecord.Phase.BEHIND
                 && !hasRestoredWhileSilent
@@ -318,6 +310,7 @@ final class CatchUp {
                         || (clocks.nowNanos() - lastWriteNanos > SOURCE_SILENCE.toNanos() && isSourceSilent()));
     }
 
+    /** Whether the copy has applied all that the primary had at a poll after the copy fell behind. A full copy needs no such proof. */
     private boolean hasReachedSource(StreamApplier applier) {
         PrimaryTimeline.Sample reached = session.source().timeline().lastSampleUpTo(applier.appliedOffset());
         return behindSinceNanos == null
@@ -326,10 +319,7 @@ final class CatchUp {
                         && reached.position().replicationId().equals(generation.replicationId()));
     }
 
-    /**
-     * Returns the cheapest task that removes all grace: over the keys known to have grace, else over the list of all expiring keys, else a
-     * scan of the target.
-     */
+    /** The cheapest task that removes all grace: over the keys known to have it, else over all expiring keys, else a scan of the target. */
     private PagedTask newRestoreTask() throws RetryLaterException, InterruptedException {
         skippedSlots.clear();
         if (keysWithGrace != null) {
@@ -368,10 +358,7 @@ final class CatchUp {
         return new GraceRemoval(session.primaries(), keys, this::restoredExpiryMillis);
     }
 
-    /**
-     * Returns a key's true expiry time, or -1 if its time stays unchanged. Also passes the true time to
-     * {@code lateWrites}.
-     */
+    /** Returns a key's true expiry time, or {@link #KEEP_EXPIRY}. Also passes the true time to {@code lateWrites}. */
     private long restoredExpiryMillis(int database, byte[] key, long expireAtMillis) {
         if (expireAtMillis >= 0) { // a missing key keeps the time at which it expired
             lateWrites.expiries().record(DatabaseKey.of(database, key), ExpiryGrace.withoutGrace(expireAtMillis));
@@ -381,7 +368,7 @@ final class CatchUp {
             int slot = targetAccess.selection().sourceSlot(key);
             if (!migrations.isOnlyWriterOf(slot)) {
                 skippedSlots.set(slot);
-                return -1;
+                return KEEP_EXPIRY;
             }
         }
         return restoredMillis;

@@ -9,10 +9,7 @@ import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.transfer.proof.KeyChangeNotifier;
 import java.util.List;
 
-/**
- * Reports to a {@link KeyChangeNotifier} which of the copied keys a replicated command or transaction may have changed at the source.
- * Thread-safe.
- */
+/** Reports to a {@link KeyChangeNotifier} which of the copied keys a unit may have changed at the source. Thread-safe. */
 final class ChangedKeyReporter {
     /* This class reads the source's commands, not those sent to the target. So it reports a key even if the target gets no command for it. */
 

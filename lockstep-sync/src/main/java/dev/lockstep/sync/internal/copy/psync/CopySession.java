@@ -25,14 +25,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * The connections and collaborators of one attempt to copy a source shard: from connecting to the target until the next failure.
  *
- * @param shardNumber the number of the source shard
  * @param source receives the shard's replication data into the spool
  * @param reader reads single keys of the source
  * @param primaries the connections to the target's primaries
  * @param store reads and writes the copy's own state in the target
  * @param replicaWait waits until the target's replicas have the writes so far
  * @param evictions detects that the target has evicted keys
- * @param slots the shard's current slots; all if the source is not a cluster
+ * @param slots the slots that the shard holds now; all if the source is not a cluster
  */
 record CopySession(
         int shardNumber,
@@ -109,7 +108,6 @@ record CopySession(
                 cause);
     }
 
-    /** The set, stored in the target, of the keys that may differ and must be copied again. */
     SuspectKeyStore suspectKeyStore() {
         return new SuspectKeyStore(store, replicaWait, shardNumber);
     }

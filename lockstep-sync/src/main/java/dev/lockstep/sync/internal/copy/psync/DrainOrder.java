@@ -12,15 +12,17 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
- * Orders a shard's writes to slots that are moving to it while a promotion applies the spools. The source cannot be asked then, so the
- * recorded polls stand in for it. Confined to one thread.
+ * During a drain, makes a shard's writes to an arriving slot wait for the earlier writes of the slot's holder. Confined to one thread.
+ *
+ * <p>The source cannot be asked, so the recorded polls stand in for it. The shard's polls give a time by which a unit had run. The holder's
+ * polls give an offset that includes all its writes up to that time. The unit waits until the holder's copy has applied that offset.
  */
 final class DrainOrder {
 
-    private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+    private static final long WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
-    /** A copy that has reached the end of what it can apply may go on when a third one has reconnected. */
-    private static final int POLLS_AFTER_END = 5;
+    /** An awaited copy that has applied all it can may still go on, when a third one has reconnected. So it gets this many more waits. */
+    private static final int WAITS_AFTER_END = 5;
 
     private final int shardNumber;
     private final SlotCoverage coverage;
@@ -74,21 +76,22 @@ final class DrainOrder {
         MovedSlotDecision.Views views = new MovedSlotDecision.Views(
                 coverage.views(shardNumber).lastKnown().slots(), holders, holderViews);
         if (slots.stream().anyMatch(slot -> MovedSlotDecision.of(views, slot) == MovedSlotDecision.ORDER_UNKNOWN)) {
-            throw ShardViews.notRecorded();
+            throw ShardViews.orderNotRecorded();
         }
-        if (coverage.await(views.offsets(), nanoClock, 0)) {
+        if (coverage.await(views.offsets(), nanoClock, /* timeoutNanos= */ 0)) {
             return views;
         }
-        callbacks.applyQueued();
+        callbacks.applyQueued(); // the awaited copies may be waiting for these units
         try {
-            for (int polls = 0; !coverage.await(shardNumber, views.offsets(), nanoClock, POLL_NANOS); ) {
+            int waitsAfterEnd = 0;
+            while (!coverage.await(shardNumber, views.offsets(), nanoClock, WAIT_NANOS)) {
                 callbacks.onWaiting();
                 if (!callbacks.isSuspended()) {
                     throw new RetryLaterException(Message.of("sync.psync.promotion-ended"));
                 }
-                polls = coverage.hasEndedBefore(views.offsets()) ? polls + 1 : 0;
-                if (polls == POLLS_AFTER_END) {
-                    throw ShardViews.notRecorded();
+                waitsAfterEnd = coverage.hasEndedBefore(views.offsets()) ? waitsAfterEnd + 1 : 0;
+                if (waitsAfterEnd == WAITS_AFTER_END) {
+                    throw ShardViews.orderNotRecorded();
                 }
             }
         } finally {
@@ -101,7 +104,7 @@ final class DrainOrder {
         PrimaryPolls polls = coverage.views(shardNumber).polls();
         Long nanos = polls == null ? null : polls.timeline().ranBeforeNanos(offset);
         if (nanos == null) {
-            throw ShardViews.notRecorded();
+            throw ShardViews.orderNotRecorded();
         }
         return nanos;
     }

@@ -7,10 +7,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Tracks the offset in a source shard's replication stream up to which the target has all writes, even after a failover of the target.
- * Confined to one thread.
- */
+/** Tracks the offset in a shard's stream up to which the target has all writes, even after its own failover. Confined to one thread. */
 final class DurableOffset {
     /* A failover of the target loses data and per-slot checkpoints together. But a slot that lost writes looks like a slot that had none.
      * So everything before the stored resume offset must be on the replicas too. WAIT is sent every second on the connections that wrote.
@@ -21,12 +18,12 @@ final class DurableOffset {
 
     private static final long WAIT_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /** The target's positions at a time when it had the stream up to an offset. */
-    private record Barrier(long offset, CompletableFuture<List<Position>> positions) {}
+    /** The positions of the target's primaries when they had the stream up to an offset. Replicas that reach them confirm the offset. */
+    private record PositionCheck(long offset, CompletableFuture<List<Position>> positions) {}
 
     private final ReplicaWait replicaWait;
-    private @Nullable Barrier barrier;
-    private long unconfirmedOffset;
+    private @Nullable PositionCheck positionCheck;
+    private long offsetAtWait;
     private long lastWaitNanos;
     private long offset;
 
@@ -43,29 +40,30 @@ final class DurableOffset {
      * @return whether the durable offset has moved
      */
     boolean poll(long appliedOffset, long nowNanos) {
-        if (barrier != null && barrier.positions().isDone()) {
-            List<Position> positions = barrier.positions().join();
-            if (positions.isEmpty()) {
-                barrier = null;
+        if (positionCheck != null && positionCheck.positions().isDone()) {
+            List<Position> positions = positionCheck.positions().join();
+            if (positions.isEmpty()) { // a primary hides its position
+                positionCheck = null;
             } else if (replicaWait.haveReplicasReached(positions)) {
-                return confirm(barrier.offset());
+                return confirm(positionCheck.offset());
             }
         }
-        if (replicaWait.isPending()) {
+        if (replicaWait.isPending()) { // a WAIT has been sent
             if (!replicaWait.isAnswered()) {
                 return false;
             }
-            if (replicaWait.consumeReplies()) {
-                return confirm(unconfirmedOffset);
+            boolean haveReplicasConfirmed = replicaWait.consumeReplies();
+            if (haveReplicasConfirmed) {
+                return confirm(offsetAtWait);
             }
-            if (barrier == null) {
-                barrier = new Barrier(appliedOffset, replicaWait.readPositions());
+            if (positionCheck == null) {
+                positionCheck = new PositionCheck(appliedOffset, replicaWait.readPositions());
             }
             return false;
         }
         if (appliedOffset > offset && nowNanos - lastWaitNanos >= WAIT_INTERVAL_NANOS) {
             lastWaitNanos = nowNanos;
-            unconfirmedOffset = appliedOffset;
+            offsetAtWait = appliedOffset;
             replicaWait.sendWait();
         }
         return false;
@@ -73,7 +71,7 @@ final class DurableOffset {
 
     private boolean confirm(long confirmedOffset) {
         offset = Math.max(offset, confirmedOffset);
-        barrier = null;
+        positionCheck = null;
         return true;
     }
 

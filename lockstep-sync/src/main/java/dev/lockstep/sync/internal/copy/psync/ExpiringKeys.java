@@ -14,10 +14,8 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Lists the keys of a source shard that may have an expiry time in the target. A full copy extends these times by a grace period, and uses
- * the list to restore them once it has caught up. Confined to one thread.
- *
- * <p>Without the list, each shard would have to scan the keys of all others to find its own.
+ * Lists the keys of a source shard that may have an expiry time in the target, from the start of a full copy. Their grace can then be
+ * removed without a scan, in which each shard would have to read the keys of all others to find its own. Confined to one thread.
  */
 final class ExpiringKeys implements AutoCloseable {
 
@@ -49,15 +47,15 @@ final class ExpiringKeys implements AutoCloseable {
             for (int i = 0; i < unit.commandCount(); i++) {
                 RespCommand args = unit.command(i);
                 if (ReplicatedCommand.of(args) == ReplicatedCommand.SWAPDB) {
-                    close();
+                    close(); // the listed keys are in other databases now
                 } else {
-                    CommandExpiry.keysGivenExpiry(args, unit.database(i)).forEach(this::addIfOwned);
+                    CommandExpiry.keysGivenExpiry(args, unit.database(i)).forEach(this::addIfHeld);
                 }
             }
         }
     }
 
-    private void addIfOwned(DatabaseKey key) {
+    private void addIfHeld(DatabaseKey key) {
         CopyParts parts = session.parts();
         // A key that is being imported is still left to the old owner of its slot.
         if (parts.selection().selectsUserKey(key)
@@ -71,7 +69,7 @@ final class ExpiringKeys implements AutoCloseable {
         }
     }
 
-    /** Permanently false once the list was discarded, or the shard's slots have changed. */
+    /** Whether the list has not been discarded. It is discarded here if the shard's slots have changed, since it lacks their keys. */
     boolean isComplete() {
         if (list.isComplete() && !slots.equals(session.slots().get())) {
             close();

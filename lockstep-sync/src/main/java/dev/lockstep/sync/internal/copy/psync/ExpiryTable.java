@@ -4,14 +4,15 @@ import java.util.Arrays;
 import java.util.function.LongSupplier;
 
 /**
- * Maps 64-bit hashes of keys to times, in bounded memory. When it is full it evicts the latest times, and is {@link #isComplete
- * incomplete} until the horizon has passed them. Confined to one thread.
+ * Maps 64-bit hashes of keys to times, in bounded memory. The caller advances a <em>horizon</em>; times before it no longer matter. A full
+ * table evicts the latest times, and is {@link #isComplete incomplete} until the horizon has passed them. Confined to one thread.
  */
 final class ExpiryTable {
 
     /* Open addressing with linear probing. Entries are never removed singly: a segment drops the times before the horizon when it is
      * rebuilt. Segments keep each rebuild short and its extra memory small. */
 
+    /** The table has no entry for the key. */
     static final long UNKNOWN = -1;
 
     /** The key cannot expire. Like any time before the horizon, this may turn into {@link #UNKNOWN}. */
@@ -24,7 +25,7 @@ final class ExpiryTable {
 
     private final LongSupplier maxBytes;
 
-    /** Pairs of a hash and a time. The hash 0 marks a free pair. */
+    /** Each segment has pairs of a hash and a time. The hash 0 marks a free pair, so stored hashes have their lowest bit set. */
     private final long[][] segments = new long[SEGMENTS][0];
 
     private final int[] sizes = new int[SEGMENTS];
@@ -37,7 +38,6 @@ final class ExpiryTable {
         this.maxBytes = maxBytes;
     }
 
-    /** Sets the time before which entries no longer matter. */
     void setHorizon(long millis) {
         horizonMillis = Math.max(NONE + 1, millis);
     }
@@ -67,7 +67,8 @@ final class ExpiryTable {
 
     void put(long hash, long millis) {
         int segment = segmentOf(hash);
-        if (sizes[segment] >= segments[segment].length / 2 * 3 / 4) {
+        int capacity = segments[segment].length / 2;
+        if (sizes[segment] >= capacity * 3 / 4) {
             rebuild(segment);
         }
         insert(segment, hash, millis);
@@ -93,13 +94,14 @@ final class ExpiryTable {
         if (pairs.length == 0) {
             return -1;
         }
-        int index = 2 * (int) (((hash >>> 32) * (pairs.length / 2)) >>> 32);
+        int index = 2 * (int) (((hash >>> 32) * (pairs.length / 2)) >>> 32); // scales the hash's upper half to a pair
         while (pairs[index] != 0 && pairs[index] != (hash | 1)) {
             index = index + 2 == pairs.length ? 0 : index + 2;
         }
         return index;
     }
 
+    /** Drops the times before the horizon, and resizes the segment. If over 5/8 of the largest size remain, it evicts down to half. */
     private void rebuild(int segment) {
         long[] old = segments[segment];
         long[] times = new long[sizes[segment]];

@@ -15,7 +15,9 @@ import java.util.stream.IntStream;
 
 /**
  * Tracks when hash fields expire in the target, to detect an HINCRBY that counts from zero because its field has expired there only. Other
- * late commands on fields either replace the value, or report the missing field. Confined to one thread.
+ * late commands on fields either replace the value, or their reply shows the missing field. Confined to one thread.
+ *
+ * <p>If the field's time is known, that decides. If not, the field may simply be new, and it becomes suspect only if it is then renewed.
  */
 final class FieldExpiries {
 
@@ -40,6 +42,7 @@ final class FieldExpiries {
         this.createdFields = new ExpiryTable(() -> maxBytes.getAsLong() / 2);
     }
 
+    /** Times before this one no longer matter, since the source had expired those fields too. */
     void setHorizon(long millis) {
         expiries.setHorizon(millis);
         createdFields.setHorizon(millis);
@@ -49,24 +52,26 @@ final class FieldExpiries {
             ReplicatedCommand type, TargetCommand command, Reply reply, TargetClock clock, boolean isLagging) {
         RespCommand args = command.args();
         switch (type) {
-            case HINCRBY -> {
-                if (reply.number(0) == args.number(3)) {
-                    return onCreated(hash(command, 2), clock.nowMillis(), isLagging);
+            case HINCRBY -> { // key field increment
+                boolean hasCountedFromZero = reply.number(0) == args.number(3);
+                if (hasCountedFromZero) {
+                    return onCreated(hash(command, /* fieldIndex= */ 2), clock.nowMillis(), isLagging);
                 }
             }
-            case HPEXPIREAT -> {
+            case HPEXPIREAT -> { // key time ... FIELDS count field ...
                 int first = firstFieldIndex(args);
-                record(command, first, 1, args.number(2));
-                if (!createdFields.isComplete()
+                record(command, first, /* step= */ 1, args.number(2));
+                boolean mayRenewCreatedField = !createdFields.isComplete()
                         || IntStream.range(first, args.argCount())
-                                .anyMatch(i -> createdFields.get(hash(command, i)) > NONE)) {
+                                .anyMatch(i -> createdFields.get(hash(command, i)) > NONE);
+                if (mayRenewCreatedField) {
                     return Verdict.UNCERTAIN;
                 }
             }
             case HSETEX ->
                 CommandExpiry.expireAtMillis(type, args)
-                        .ifPresent(millis -> record(command, firstFieldIndex(args), 2, millis));
-            case HDEL -> record(command, 2, 1, NONE);
+                        .ifPresent(millis -> record(command, firstFieldIndex(args), /* step= */ 2, millis));
+            case HDEL -> record(command, /* firstIndex= */ 2, /* step= */ 1, NONE);
             default -> {}
         }
         return Verdict.IN_TIME;

@@ -21,9 +21,7 @@ import org.jspecify.annotations.Nullable;
 final class FlushGuard {
 
     private final CopySession session;
-    /** The snapshot and replication stream, buffered on disk, that are being applied. */
     private final Generation generation;
-
     private final AbandonmentWatcher abandonment;
     private final Supplier<@Nullable Shard> shard;
     private final KeySelection selection;
@@ -42,7 +40,7 @@ final class FlushGuard {
         this.isStandalone = session.reader().deployment().mode() == Deployment.Mode.STANDALONE;
     }
 
-    /** Whether this command or transaction contains a flush, so that {@link #check} must precede it. */
+    /** Whether {@link #check} must precede this unit, because it has a flush. Only a standalone source can be abandoned. */
     boolean appliesTo(ReplicationUnit unit) {
         for (int i = 0; isStandalone && i < unit.commandCount(); i++) {
             RespCommand args = unit.command(i);

@@ -20,8 +20,8 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Restores the true expiry times of a known set of target keys, which a lagging copy had extended by a grace period. It works page by page,
- * on all nodes at once. Confined to one thread.
+ * Reads the expiry times of a known set of target keys, and writes the times that a rewriter gives for them, usually without their grace.
+ * It works page by page, on all nodes at once. Confined to one thread.
  */
 final class GraceRemoval {
 
@@ -82,7 +82,7 @@ final class GraceRemoval {
             if (expireAtMillis >= 0) {
                 replies.add(nodeOf(key).send(RespCommand.of(PEXPIREAT.bytes(0), key, ascii(expireAtMillis))));
             } else {
-                replies.add(CompletableFuture.completedFuture(new Reply.Count(0)));
+                replies.add(CompletableFuture.completedFuture(new Reply.Count(0))); // the key keeps its time
             }
         }
         for (int i = 0; i < keys.size(); i++) {

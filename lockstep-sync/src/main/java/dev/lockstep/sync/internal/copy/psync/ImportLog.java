@@ -19,19 +19,20 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The atomic slot imports in one source shard's stream, for the copies of the exporting shards. The shard's own copy may be behind, or
- * waiting for them, so they advance this log themselves by reading ahead in the shard's spool. Thread-safe.
+ * Records which keys the atomic slot imports in one shard's stream have brought. The exporting shard's copy needs that to tell the
+ * deletions of moved keys from real ones. The importing shard's copy may be behind, or waiting for the exporter's. So any copy may advance
+ * this log, by reading ahead in the importing shard's spool. Thread-safe.
  */
 final class ImportLog {
 
-    private record Completed(ImportedKeys keys, long offset) {}
+    private record Completed(ImportedKeys keys, long endOffset) {}
 
-    private final Map<String, ImportedKeys> running = new HashMap<>();
+    private final Map<String, ImportedKeys> running = new HashMap<>(); // by the name of the migration
     private final Map<String, Completed> completed = new LinkedHashMap<>();
     private final BitSet restoredSlots = new BitSet();
     private @Nullable Generation generation;
     private boolean awaitsSnapshot;
-    private long offset = -1;
+    private long offset = -1; // the end of the last unit read
     private int database;
 
     /** Records that the shard is new, and that a snapshot will replace the keys of all slots that it owns by now. */
@@ -53,6 +54,7 @@ final class ImportLog {
         }
         Map<String, ImportedKeys> imports = new HashMap<>();
         record.imports().forEach(each -> imports.put(each.name(), new ImportedKeys(each.slotSet())));
+        // The keys that running imports have brought before that offset are known only while the snapshot exists.
         SnapshotFile snapshot = record.phase() == ShardRecord.Phase.COPY ? next.snapshot() : null;
         if (snapshot == null) {
             imports.values().forEach(ImportedKeys::markIncomplete);
@@ -122,7 +124,7 @@ final class ImportLog {
             stream = origin.commandsFrom(offset, database);
         }
         try {
-            for (ReplicationUnit unit = stream.next(0); unit != null; unit = stream.next(0)) {
+            for (ReplicationUnit unit = stream.next(0); unit != null; unit = stream.next(0)) { // without waiting
                 append(origin, unit);
                 if (unit.endOffset() >= endOffset) {
                     return true;
@@ -153,7 +155,7 @@ final class ImportLog {
     }
 
     synchronized boolean hasCompletedImportUpTo(long endOffset) {
-        return completed.values().stream().anyMatch(each -> each.offset <= endOffset);
+        return completed.values().stream().anyMatch(each -> each.endOffset <= endOffset);
     }
 
     /** Forgets an import whose slots have been taken over. */

@@ -20,8 +20,8 @@ import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the keys that MIGRATE has brought to another shard, by reading ahead in that shard's spool. Its copy cannot have applied them yet,
- * since it waits for the shard that they came from. Confined to one thread.
+ * Tells a shard's copy which of its deleted keys MIGRATE has only moved to another shard, the importer. It reads ahead in the importer's
+ * spool, which still has them, since the importer's copy waits for this one. Confined to one thread.
  */
 final class IncomingKeys {
 
@@ -52,32 +52,31 @@ final class IncomingKeys {
     private boolean hasReadSnapshot;
 
     /**
-     * @param timeline of the other shard's primary
+     * @param timeline of the importer's primary
      * @param isWanted tests a slot
      */
     IncomingKeys(Start start, PrimaryTimeline timeline, IntPredicate isWanted) {
         this.start = start;
         this.timeline = timeline;
         this.isWanted = isWanted;
-
         this.older = KeyHashes.newSet();
         this.newer = KeyHashes.newSet();
         this.offset = start.offset;
         this.stream = start.generation.commandsFrom(offset, start.database);
     }
 
-    /** Whether the shard's copy has applied all that was read here, or follows another stream. */
+    /** Whether this reader is obsolete: the importer's copy now resumes after all that was read here, or follows another stream. */
     @SuppressWarnings("ReferenceEquality")
     boolean isOvertakenBy(Start latest) {
         return latest != start && (latest.generation != start.generation || latest.offset >= offset);
     }
 
     /**
-     * Reads on until it finds the key, or the spool ends.
+     * Reads on until it finds the key, or the spool ends. Returns whether it has found the key.
      *
-     * @param beforeNanos it also stops once it {@link #hasReadPast} this time
+     * @param beforeNanos it also stops once it {@link #hasReadPast} this time; null for no limit
      */
-    boolean find(DatabaseKey key, @Nullable Long beforeNanos) throws RetryLaterException, InterruptedException {
+    boolean readUntil(DatabaseKey key, @Nullable Long beforeNanos) throws RetryLaterException, InterruptedException {
         try {
             if (start.snapshot != null && !hasReadSnapshot) {
                 new SnapshotInspector(start.snapshot).forEach(this::add);
@@ -121,7 +120,7 @@ final class IncomingKeys {
         older.remove(key.database(), key.name());
     }
 
-    /** Whether all keys have been read that the shard had received by this time. */
+    /** Whether all keys have been read that the importer had received by this time. */
     boolean hasReadPast(long nanos) {
         Long readUntilNanos = timeline.completeBeforeNanos(start.generation, offset);
         return readUntilNanos != null && readUntilNanos - nanos > 0;

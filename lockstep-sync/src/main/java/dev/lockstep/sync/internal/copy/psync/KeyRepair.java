@@ -26,30 +26,27 @@ import org.slf4j.LoggerFactory;
 /** Copies suspect keys from the source again, while the replication stream continues. Confined to one thread. */
 final class KeyRepair implements KeyChangeNotifier.Listener {
     /* A key is read at the source, together with the replication offset of that read. The stream is applied up to that offset and held
-     * (paused) there. At that point the value that was read is correct, and overwrites the target's. Keys that were computed from the key
-     * meanwhile are suspect too, and are repaired next.
+     * (paused) there. At that point the value that was read is correct, and overwrites the target's. Keys that were computed from the
+     * key meanwhile are suspect too, and are repaired next.
      *
      * The values of a batch have different offsets, and each hold costs round trips. So the stream is held only at the highest offset. A
-     * value is still correct there unless a command after its read has used the key; such a key is read again. That never happens to the
-     * key that has been suspect longest.
+     * value is still correct there unless a command after its read has used the key; such a key is read again. The key that has been
+     * suspect longest is read last, at the highest offset, so each batch repairs at least that one.
      *
-     * If the stream does not reach the offset, or reaches it under another replication ID, the source has lost those writes. The values are
-     * dropped and read again.
+     * If the stream does not reach the offset, or reaches it under another replication ID, the source has lost those writes. The values
+     * are dropped and read again.
      *
-     * A key whose slot has moved to another source shard is left to that shard's copy.
-     *
-     * A crash does no harm: a key that is still stored as suspect is read and written again. The write needs no checkpoint, since its slot
-     * has all earlier commands and no later ones. */
+     * A crash does no harm: a key that is still stored as suspect is read and written again. The write needs no checkpoint, since its
+     * slot has all earlier commands and no later ones. */
 
     private static final Logger LOG = LoggerFactory.getLogger(KeyRepair.class);
     private static final long READ_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final long SLOW_LINK_WAIT_NANOS = TimeUnit.SECONDS.toNanos(10);
     private static final int BATCH_KEYS = 2_000;
+    private static final int ROUND_TRIPS_PER_BATCH = 4;
 
     private final SuspectKeys suspectKeys;
-    /** The persistent form of {@code suspectKeys} in the target, which survives a restart. */
     private final SuspectKeyStore store;
-
     private final SourceReader source;
     private final ShardRecordWriter recordWriter;
     private final @Nullable SlotMigrationCoordinator migrations;
@@ -61,7 +58,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     /** The current batch: values that have been read, and wait for the stream to reach {@code holdOffset}. */
     private final Map<DatabaseKey, SourceReader.Value> pendingValues = new HashMap<>();
 
-    private final List<DatabaseKey> repaired = new ArrayList<>();
+    private final List<DatabaseKey> repaired = new ArrayList<>(); // but still stored as suspect
     private final ValueWriter writer;
     /** Reads source keys by their target names, which differ if the user maps databases or prefixes. */
     private final KeyTranslator translator;
@@ -75,7 +72,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     /** How long the read of the current batch has kept the stream waiting. */
     private long readNanos;
 
-    /** The end of the backlog that the last slow batch has caused. */
+    /** The end of the received stream after the last batch that was slow, and had keys with expiry times. */
     private long slowBatchEndOffset = Long.MIN_VALUE;
 
     /** @param migrations null if the source is not a cluster */
@@ -107,8 +104,8 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     }
 
     /**
-     * Whether keys await repair that may have expired while a slow batch held up the stream. With true expiry times, their repair would make
-     * them or other keys expire again.
+     * Whether keys await repair that may have expired while a slow batch held up the stream. They must be repaired with grace, or their own
+     * batch would make further keys expire.
      */
     boolean hasKeysFromSlowBatch() {
         return suspectKeys.consistentOffset() < slowBatchEndOffset;
@@ -125,43 +122,47 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
             throws RetryLaterException, InterruptedException {
         Latencies latencies = session.latencies();
         if (pendingValues.isEmpty()) {
-            int batchSize = latencies.total().scaleBatchSize(BATCH_KEYS);
-            // Add the keys that the final comparison of source and target wants copied again.
-            parts.repairRequests()
-                    .take(this::hasSlot, suspectKeys.spareCapacity(batchSize))
-                    .forEach(key -> suspectKeys.add(parts.selection().toTargetKey(key)));
-            // With high latency, pause for as long as a batch takes, unless the source is idle. Otherwise the stream
-            // would always be held.
-            long pauseMillis = applier.appliedOffset() < generation.endOffset()
-                    ? 4 * latencies.total().millis()
-                    : 0;
-            long intervalNanos = READ_INTERVAL_NANOS + TimeUnit.MILLISECONDS.toNanos(pauseMillis);
-            if (canAffordRead()
-                    && mayRead
-                    && !suspectKeys.isEmpty()
-                    && parts.nowNanos() - batchStartNanos >= intervalNanos) {
-                readValues(suspectKeys.oldest(batchSize));
-                readNanos = parts.nowNanos() - batchStartNanos;
-            }
+            readBatchIfDue(generation, mayRead, latencies);
         } else if (applier.hasPassed(holdOffset)) {
-            applier.drain();
+            applier.applyQueued();
             completeBatch(generation);
         } else if (parts.nowNanos() - batchStartNanos
                 > parts.targetAccess().timeout().plusMillis(lagMillis).toNanos()) {
             discardValues("sync did not catch up with the source's replication offset in time");
         }
-        if (!repaired.isEmpty()
-                && parts.nowNanos() - lastPersistNanos
-                        >= TimeUnit.MILLISECONDS.toNanos(4 * latencies.allowanceMillis())) {
+        // Persisting takes round trips too, so a distant copy does it less often.
+        long persistIntervalNanos = TimeUnit.MILLISECONDS.toNanos(4 * latencies.allowanceMillis());
+        if (!repaired.isEmpty() && parts.nowNanos() - lastPersistNanos >= persistIntervalNanos) {
             persistRepairs();
         }
     }
 
+    private void readBatchIfDue(Generation generation, boolean mayRead, Latencies latencies)
+            throws RetryLaterException, InterruptedException {
+        int batchSize = latencies.total().scaleBatchSize(BATCH_KEYS);
+        // Add the keys that the final comparison of source and target wants copied again.
+        parts.repairRequests()
+                .take(this::holdsSlot, suspectKeys.spareCapacity(batchSize))
+                .forEach(key -> suspectKeys.add(parts.selection().toTargetKey(key)));
+        // While there is a backlog, pause for as long as a batch takes. Otherwise the stream would always be held.
+        long pauseMillis = applier.appliedOffset() < generation.endOffset()
+                ? ROUND_TRIPS_PER_BATCH * latencies.total().millis()
+                : 0;
+        long intervalNanos = READ_INTERVAL_NANOS + TimeUnit.MILLISECONDS.toNanos(pauseMillis);
+        if (pollLinkAllowsRead()
+                && mayRead
+                && !suspectKeys.isEmpty()
+                && parts.nowNanos() - batchStartNanos >= intervalNanos) {
+            readValues(suspectKeys.oldest(batchSize));
+            readNanos = parts.nowNanos() - batchStartNanos;
+        }
+    }
+
     /**
-     * A read holds up the stream for two round trips. On a link that has just become slow, that would make more keys expire. So it waits
-     * until the frequently renewed keys have got grace.
+     * Samples the delay of the source's replies. A read holds up the stream, which on a link that has just become slow would make more keys
+     * expire. So reads wait until the frequently renewed keys have got grace, and until the delay is well below the timeout.
      */
-    private boolean canAffordRead() {
+    private boolean pollLinkAllowsRead() {
         long delayMillis = session.source().timeline().replyDelayMillis();
         if (delayMillis == 0) {
             lastPromptReplyNanos = parts.nowNanos();
@@ -171,24 +172,22 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
                 && delayMillis < parts.targetAccess().timeout().toMillis() / 4;
     }
 
-    /** Whether this shard's stream currently carries the writes of the slot. */
-    private boolean hasSlot(int sourceSlot) {
+    private boolean holdsSlot(int sourceSlot) {
         return migrations == null || migrations.coversSlot(sourceSlot);
     }
 
-    private void readValues(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
-        batchStartNanos = parts.nowNanos();
+    /** Returns the keys that must be read. Those that need no repair are no longer suspect afterwards. */
+    private List<DatabaseKey> dismissNeedless(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
         List<DatabaseKey> toRead = new ArrayList<>();
         List<DatabaseKey> needNoRepair = new ArrayList<>();
         for (DatabaseKey key : keys) {
-            if (hasSlot(parts.selection().sourceSlot(key.bytes()))) {
+            if (holdsSlot(parts.selection().sourceSlot(key.bytes()))) {
                 toRead.add(key);
             } else {
                 needNoRepair.add(key); // its new shard's copy has written it again, or repairs it
             }
         }
-        // If the shard's primary reports that it owns or imports the slot, the slot is arriving and has not left. Its
-        // keys stay suspect.
+        // A slot that the shard owns or imports is arriving, and has not left. Its keys stay suspect.
         if (migrations != null && !needNoRepair.isEmpty()) {
             BitSet ownedOrImporting = migrations.takeover().readOwnView().ownedOrImporting();
             needNoRepair.removeIf(key -> ownedOrImporting.get(parts.selection().sourceSlot(key.bytes())));
@@ -198,6 +197,12 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
         needNoRepair.addAll(fieldsAlsoMissing);
         needNoRepair.forEach(suspectKeys::markRepaired);
         store.remove(needNoRepair);
+        return toRead;
+    }
+
+    private void readValues(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
+        batchStartNanos = parts.nowNanos();
+        List<DatabaseKey> toRead = dismissNeedless(keys);
         if (toRead.isEmpty()) {
             return;
         }
@@ -295,15 +300,12 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
             repaired.add(value.key());
         }
         if (batch.size() > BATCH_KEYS / 2) {
-            batchStartNanos -= READ_INTERVAL_NANOS; // more keys are probably waiting
+            batchStartNanos -= READ_INTERVAL_NANOS; // skips the interval, since more keys are probably waiting
         }
         release();
     }
 
-    /**
-     * Counts the repair in the shard's progress record, and removes the repaired keys from the stored set. Until then a restart would
-     * repair them again, which does no harm.
-     */
+    /** Counts the repair in the shard's record, and removes the keys from the stored set. Until then a restart repairs them again. */
     private void persistRepairs() throws RetryLaterException, InterruptedException {
         repaired.removeIf(suspectKeys::contains);
         recordWriter.write(recordWriter.record().withRepairCounted());

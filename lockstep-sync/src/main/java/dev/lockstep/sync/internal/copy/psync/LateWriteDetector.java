@@ -26,19 +26,23 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Detects replicated commands that may have met a key which had expired in the target only, and marks their keys as suspect, so that they
- * are copied again. It works at any lag. Confined to one thread.
+ * Detects <em>late</em> commands, which may have met a key that had expired in the target only, and marks their keys as suspect. It works
+ * at any lag. Confined to one thread.
+ *
+ * <p>A command can REPLACE a key (SET), MODIFY it (INCR), RENEW its expiry time, or READ it into another key (RENAME). A late REPLACE does
+ * no harm. After a late MODIFY the key differs only until the source expires it too. A RENEW or a READ makes the difference last.
  */
 final class LateWriteDetector {
 
-    /* No reply shows a late write: INCR recreates the key, and a following PEXPIREAT succeeds. But the source replicates a deletion before
-     * it uses an expired key, so a command without one found the key there. What is known decides the check:
+    /* No reply shows a late write: INCR recreates the key, and a following PEXPIREAT succeeds. But the source replicates a deletion
+     * before it uses an expired key, so a command without one found the key there. What is known decides the check:
      *
      * 1. The key's expiry time in the target is known. The command was late if that time has passed when its reply arrives.
-     * 2. It is unknown. A probe in the same transaction reads it. A missing key is either new or has expired. That matters only if the
-     *    source renews or reads the key before it would expire there too, so the key is remembered until the horizon has passed.
-     * 3. The missing keys are unknown too, as after a restart. A recreated key has no expiry time, so renewing or reading any key without
-     *    one is suspect.
+     * 2. The time is unknown. A probe, a query of the time, goes before the command in its transaction. If the key is missing, it is
+     *    either new or has expired. It is remembered in missingKeys, and becomes suspect if it is renewed or read before the horizon has
+     *    passed.
+     * 3. missingKeys may lack keys too, as after a restart. A recreated key has no expiry time, so renewing or reading any key without
+     *    one makes it suspect.
      *
      * The horizon is a time of the source's clock before which none of the remaining commands ran. */
 
@@ -79,7 +83,6 @@ final class LateWriteDetector {
     /** Starts with a target in which no key can expire, as after a full copy. Otherwise call {@link #invalidate}. */
     LateWriteDetector(CopySession session, SuspectKeys suspectKeys) throws RetryLaterException, InterruptedException {
         CopyParts parts = session.parts();
-
         this.session = session;
         this.clock = new TargetClock(session.primaries(), parts.clocks());
         this.expiries = new TargetExpiries(session, clock);
@@ -109,13 +112,13 @@ final class LateWriteDetector {
         clock.refresh();
     }
 
-    /** Call it with the commands of each transaction, just before it is sent. */
+    /** Inserts the probes, and tracks the expiry times that the commands set. Call it for each transaction, just before it is sent. */
     CheckedCommands prepare(List<TargetCommand> commands, ExpiryQuery query) {
         List<TargetCommand> withProbes = new ArrayList<>(commands.size());
         List<Check> checks = new ArrayList<>();
         for (TargetCommand each : commands) {
             ReplicatedCommand command = ReplicatedCommand.of(each.args());
-            if (command == ReplicatedCommand.SWAPDB && !expiries.isEmpty()) {
+            if (command == ReplicatedCommand.SWAPDB && expiries.mayAnyKeyExpire()) {
                 invalidate();
             } else if (command != null) {
                 int[] keyIndexes = command.keyPositions().indexesOrEmpty(each.args());
@@ -140,7 +143,7 @@ final class LateWriteDetector {
     /** Null if the command cannot be late for this key. */
     private @Nullable Check newCheck(TargetCommand command, int keyIndex, KeyUse use, int probeIndex) {
         if (use == KeyUse.REPLACE
-                || expiries.isEmpty()
+                || !expiries.mayAnyKeyExpire()
                 || MetadataKeys.isMetadataKey(command.args().view(keyIndex))) {
             return null;
         }
@@ -163,40 +166,42 @@ final class LateWriteDetector {
         }
     }
 
-    /** Checks what a command depends on besides the keys that it names. */
+    /** Checks what a command depends on besides the keys that it names: other databases, the keys of a pattern, or hash fields. */
     private void checkUnnamedState(TargetCommand each, Reply reply) throws InterruptedException {
         ReplicatedCommand command = ReplicatedCommand.of(each.args());
-        if (command == ReplicatedCommand.SWAPDB && !expiries.isEmpty()) {
+        if (command == ReplicatedCommand.SWAPDB && expiries.mayAnyKeyExpire()) {
             trackedSinceMillis = clock.nowMillis(); // the missing keys are listed under their former databases
-        } else if (command == ReplicatedCommand.SORT && !expiries.isEmpty() && hasKeyPattern(each.args())) {
-            repairs.addWritten(each);
+        } else if (command == ReplicatedCommand.SORT && expiries.mayAnyKeyExpire() && readsKeysByPattern(each.args())) {
+            repairs.markWritten(each);
         } else if (command != null) {
             switch (fieldExpiries.onCommitted(command, each, reply, clock, lagging)) {
-                case LATE -> repairs.add(each, /* keyIndex= */ 1);
-                case UNCERTAIN -> repairs.addWritten(each);
+                case LATE -> repairs.markKeyAndWritten(each, /* keyIndex= */ 1);
+                case UNCERTAIN -> repairs.markWritten(each);
                 case IN_TIME -> {}
             }
         }
     }
 
-    private static boolean hasKeyPattern(RespCommand sort) {
+    private static boolean readsKeysByPattern(RespCommand sort) {
         return IntStream.range(2, sort.argCount() - 1)
                 .anyMatch(i -> (sort.argEquals(i, "BY") || sort.argEquals(i, "GET"))
                         && sort.text(i + 1).contains("*"));
     }
 
+    /** Case 1: the expiry time is known. */
     private void checkDeadline(Check check, long expireAtMillis) throws InterruptedException {
         if (expireAtMillis > clock.nowMillis()) {
             return;
         }
         if (check.use() == KeyUse.MODIFY) {
             missingKeys.put(check.keyHash(), clock.nowMillis());
-            repairs.addExpiring(check.command());
+            repairs.markWrittenIfRepairable(check.command());
         } else {
-            repairs.add(check.command(), check.keyIndex());
+            repairs.markKeyAndWritten(check.command(), check.keyIndex());
         }
     }
 
+    /** Cases 2 and 3: a probe has returned the expiry time, which is negative if the key is missing or has none. */
     private void checkProbe(Check check, long expiry) throws InterruptedException {
         if (expiry == ExpiryQuery.NO_SUCH_KEY) {
             missingKeys.put(check.keyHash(), clock.nowMillis());
@@ -204,11 +209,12 @@ final class LateWriteDetector {
         if (expiry >= 0 || check.use() == KeyUse.MODIFY) {
             return;
         }
+        boolean wasMissing = missingKeys.get(check.keyHash()) > NONE;
         boolean mayBeUntracked = horizonMillis <= trackedSinceMillis || !missingKeys.isComplete();
-        if (missingKeys.get(check.keyHash()) > NONE || (mayBeUntracked && check.use() == KeyUse.RENEW)) {
-            repairs.add(check.command(), check.keyIndex());
+        if (wasMissing || (mayBeUntracked && check.use() == KeyUse.RENEW)) {
+            repairs.markKeyAndWritten(check.command(), check.keyIndex());
         } else if (mayBeUntracked) {
-            repairs.addWritten(check.command());
+            repairs.markWritten(check.command());
         }
     }
 
@@ -246,10 +252,10 @@ final class LateWriteDetector {
         return expiry;
     }
 
-    /** Handles a command that an earlier session has applied, and may not have lived to check. */
+    /** An earlier session has applied this command, perhaps without checking it. So what it computed from other keys is suspect. */
     void onReplayed(TargetCommand command) throws InterruptedException {
-        if (!expiries.isEmpty() && inputIndexes(command.args()).length > 0) {
-            repairs.addWritten(command);
+        if (expiries.mayAnyKeyExpire() && inputIndexes(command.args()).length > 0) {
+            repairs.markWritten(command);
         }
     }
 

@@ -8,7 +8,7 @@ import dev.lockstep.sync.internal.transfer.apply.TargetCommand;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/** Marks the keys of late writes as suspect. A key that cannot be repaired then causes a full copy. Confined to one thread. */
+/** Marks keys as suspect after a write that may have met them expired in the target only (a late write). Confined to one thread. */
 final class LateWriteRepairs {
 
     private static final long READ_RETRY_NANOS = TimeUnit.SECONDS.toNanos(30);
@@ -29,29 +29,29 @@ final class LateWriteRepairs {
     LateWriteRepairs(CopySession session, SuspectKeys suspectKeys) {
         this.session = session;
         this.suspectKeys = suspectKeys;
-
         this.nextReadNanos = session.parts().nowNanos();
     }
 
     /** Marks one key of a command, and the keys that the command writes. */
-    void add(TargetCommand command, int keyIndex) {
+    void markKeyAndWritten(TargetCommand command, int keyIndex) {
         suspectKeys.add(DatabaseKey.of(command.database(), command.args().bytes(keyIndex)));
         suspectKeys.propagate(command.database(), command.args());
     }
 
-    /** Marks the keys that a command writes, if they can be repaired. The source is about to delete them, which repairs them too. */
-    void addExpiring(TargetCommand command) throws InterruptedException {
-        if (suspectKeys.spareCapacity(Integer.MAX_VALUE) > 0 && canRead(command.firstKey())) {
-            addWritten(command);
+    /** For keys that the source is about to expire too. A repair is optional for them, and an impossible one would cause a full copy. */
+    void markWrittenIfRepairable(TargetCommand command) throws InterruptedException {
+        boolean hasRoom = suspectKeys.spareCapacity(Integer.MAX_VALUE) > 0;
+        if (hasRoom && testReadAccess(command.firstKey())) {
+            markWritten(command);
         }
     }
 
-    /** Marks the keys that a command writes, since it may have been late. */
-    void addWritten(TargetCommand command) {
+    void markWritten(TargetCommand command) {
         suspectKeys.addWritten(command.database(), command.args());
     }
 
-    private boolean canRead(DatabaseKey key) throws InterruptedException {
+    /** Tries to read this key from the source, unless an earlier test has decided. Returns false only if the source refuses. */
+    private boolean testReadAccess(DatabaseKey key) throws InterruptedException {
         KeySelection selection = session.parts().selection();
         // The test holds up the stream, so it is skipped while the link is slow.
         if (readAccess == ReadAccess.UNTESTED

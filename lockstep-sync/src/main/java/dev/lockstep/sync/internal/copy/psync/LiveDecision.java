@@ -3,8 +3,7 @@ package dev.lockstep.sync.internal.copy.psync;
 /**
  * Decides when the copy of a shard is live, and what it does next to become so. Pure functions.
  *
- * <p>A lagging copy adds a long grace period to expiry times, so that the target does not expire keys that the source has renewed. Keys
- * that may differ nevertheless are suspect, and are repaired by copying them again. The transitions are:
+ * <p>The stages change as follows. {@link #next} decides the first and the last transition, and {@link #shouldGoLive} the third.
  *
  * <ul>
  *   <li>DELAYING to RESTORING: it applies the stream promptly, hardly lags, and has reached an offset that the source had after it
@@ -40,7 +39,6 @@ final class LiveDecision {
         STAY,
         /** Write expiry times with grace again. */
         FALL_BEHIND,
-
         /** Write true expiry times from now on, and begin to restore the others. */
         RESTORE_TIMES
     }

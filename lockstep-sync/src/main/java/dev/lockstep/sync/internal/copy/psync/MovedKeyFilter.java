@@ -35,10 +35,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class MovedKeyFilter {
 
-    /** The copy of a new shard begins long before. */
+    /** How long a deletion waits for a copied shard that imports its slot. A new shard's copy begins much sooner. */
     private static final Duration NO_IMPORTER_TIMEOUT = Duration.ofSeconds(10);
 
-    /** A stream that still grows after this silence of its primary comes through a replica, from a primary that cannot be polled. */
+    /** If the stream still grows after the polls have failed for this long, it comes through a replica, and deletions stop waiting. */
     private static final Duration UNREACHABLE_TIMEOUT = Duration.ofSeconds(10);
 
     private static final long MAX_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
@@ -63,7 +63,7 @@ final class MovedKeyFilter {
     /** The source keys that were removed from the units that are not queued yet, by the units' end offsets. */
     private final Map<Long, List<DatabaseKey>> keptKeys = new HashMap<>();
 
-    /** The poll since which no copied shard has imported a leaving slot. */
+    /** When a poll first found a slot leaving that no copied shard imports; null once an importer is found. */
     private @Nullable Long noImporterSinceNanos;
 
     /** The end of the spool when the primary was first found silent; -1 while it answers. */
@@ -98,7 +98,7 @@ final class MovedKeyFilter {
             return unit;
         }
         waitReason = Message.EMPTY;
-        if (!isPolled(unit.endOffset())) {
+        if (!checkPolled(unit.endOffset())) {
             session.source().pollSoon();
             return null;
         }
@@ -127,7 +127,7 @@ final class MovedKeyFilter {
             }
             filtered = filtered.withCommand(
                     i,
-                    remaining.size() == 1
+                    remaining.size() == 1 // only the command's name
                             ? AtomicMigrationFilter.NO_OP
                             : RespCommand.of(remaining.toArray(byte[][]::new)));
         }
@@ -138,28 +138,29 @@ final class MovedKeyFilter {
         return filtered;
     }
 
-    /** MIGRATE is replicated as a transaction if it has found expired keys. */
+    /** Whether the unit only deletes keys, and a migration may have caused that. MIGRATE makes a transaction if it finds expired keys. */
     private boolean mayBeMigration(ReplicationUnit unit) {
         boolean found = false;
         for (RespCommand args : unit.commands()) {
             if (!ReplicatedCommand.isDelete(args)) {
                 return false;
             }
-            found |= isHeld(args) && (args.argEquals(0, "DEL") || hasUnmarkedCleanups.getAsBoolean());
+            found |= isInHeldSlot(args) && (args.argEquals(0, "DEL") || hasUnmarkedCleanups.getAsBoolean());
         }
         return found;
     }
 
-    private boolean isHeld(RespCommand delete) {
+    private boolean isInHeldSlot(RespCommand delete) {
         return delete.argCount() > 1 && coverage.holder(delete.slot(1)) == session.shardNumber();
     }
 
+    /** Null unless the polls show that the deletion's slot may have been leaving when the unit ran. */
     private SlotHistory.@Nullable Migration migrationOf(RespCommand delete, ReplicationUnit unit) {
-        return isHeld(delete) ? polls.slots().migrationAt(delete.slot(1), unit.endOffset()) : null;
+        return isInHeldSlot(delete) ? polls.slots().migrationAt(delete.slot(1), unit.endOffset()) : null;
     }
 
-    /** Whether the slots have been polled after this offset, or that cannot be expected. */
-    private boolean isPolled(long offset) {
+    /** Returns whether a poll has passed this offset, or no poll can be expected. Also notes when the primary fell silent. */
+    private boolean checkPolled(long offset) {
         if (polls.timeline().silenceMillis() < UNREACHABLE_TIMEOUT.toMillis()) {
             silentSinceOffset = -1;
         } else if (silentSinceOffset < 0) {
@@ -177,10 +178,11 @@ final class MovedKeyFilter {
     private Verdict classify(DatabaseKey key, int slot, ReplicationUnit unit, SlotHistory.Migration migration)
             throws RetryLaterException, InterruptedException, IOException {
         Verdict verdict = findAtOtherShards(key, slot, unit.endOffset());
-        if (verdict == Verdict.DELETED || unit.endOffset() > migration.seenOffset()) {
+        boolean wasSeenLeaving = unit.endOffset() > migration.seenOffset();
+        if (verdict == Verdict.DELETED || wasSeenLeaving) {
             return verdict;
         }
-        // The slot may still have been stable, so the key may have been created again, and have moved later.
+        // The slot may not have been leaving yet. Then the key may have been deleted, created again, and moved later.
         boolean isComplete = reusedKeys.readAhead(unit, migration.seenOffset());
         if (reusedKeys.isUsedAfter(key, unit.endOffset())) {
             return Verdict.DELETED;
@@ -192,17 +194,17 @@ final class MovedKeyFilter {
             throws RetryLaterException, InterruptedException {
         List<Integer> importers = coverage.importersOf(slot, session.shardNumber());
         if (importers.isEmpty()) {
-            return withoutImporter(slot);
+            return decideWithoutImporter(slot);
         }
         noImporterSinceNanos = null;
         Verdict verdict = Verdict.DELETED;
         for (int shard : importers) {
             if (coverage.isReplacedBySnapshot(shard, slot)) {
-                return Verdict.MOVED; // or the snapshot will remove it
+                return Verdict.MOVED; // if it was deleted instead, copying the snapshot removes it
             }
             IncomingKeys incoming = incomingKeysOf(shard);
             Long ranBeforeNanos = polls.timeline().ranBeforeNanos(offset);
-            if (incoming != null && incoming.find(key, ranBeforeNanos)) {
+            if (incoming != null && incoming.readUntil(key, ranBeforeNanos)) {
                 return Verdict.MOVED;
             }
             if (incoming == null || ranBeforeNanos == null || !incoming.hasReadPast(ranBeforeNanos)) {
@@ -215,11 +217,11 @@ final class MovedKeyFilter {
     }
 
     /** The migration was called off, or the slot goes to a node that is not copied yet, or cannot be reached. */
-    private Verdict withoutImporter(int slot) {
+    private Verdict decideWithoutImporter(int slot) {
         if (polls.slots().isStaying(slot)) {
             return Verdict.DELETED;
         }
-        // By the polls, so that it does not pass once the source is lost.
+        // The timeout counts by the polls' times, so that it does not run out once the source is lost.
         long polledAtNanos = polls.slots().polledAtNanos();
         if (noImporterSinceNanos == null) {
             noImporterSinceNanos = polledAtNanos;
@@ -229,7 +231,7 @@ final class MovedKeyFilter {
                 : Verdict.UNDECIDED;
     }
 
-    /** Null while the shard has no stream that could be read. */
+    /** The reader of the keys that have arrived at an importing shard; null while that shard has no stream that could be read. */
     private @Nullable IncomingKeys incomingKeysOf(int shard) throws RetryLaterException, InterruptedException {
         IncomingKeys.Start start = coverage.resumePoint(shard);
         PrimaryPolls theirPolls = coverage.views(shard).polls();

@@ -9,11 +9,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides when a source shard's commands may be applied to a slot that is migrating to it. Pure functions of what the source's primaries
- * report.
- *
- * <p>The former holder's commands must be applied first, or an old deletion could remove a new value. {@link SlotCoverage} has the full
- * argument.
+ * Decides when a source shard's commands may be applied to a slot that is migrating to it. The former holder's commands must be applied
+ * first, or an old deletion could remove a new value. Pure functions of what the source's primaries report.
  */
 enum MovedSlotDecision {
     /** The slot is on its way to the shard. Apply the commands once the former holder's copy has reached its primary's offset. */

@@ -46,10 +46,7 @@ public final class PsyncCopier implements SourceCopier {
     private final PsyncSourceFactory psync;
     private final Path spoolRoot;
     private final List<ShardCopy> shardCopies = new CopyOnWriteArrayList<>();
-    /**
-     * For a cluster source, a thread that adds and removes shards. It calls {@code restartAll} once the order between the streams is marked
-     * as lost.
-     */
+    /** For a cluster, a thread that adds and removes shards, and restarts all of them once the order between their streams is lost. */
     private final ShardSupervisor supervisor;
     /** Tracks which shard's replication stream covers (carries the writes of) each slot, to order the streams while slots migrate. */
     private volatile SlotCoverage coverage = new SlotCoverage();
@@ -85,8 +82,7 @@ public final class PsyncCopier implements SourceCopier {
         if (mismatchReason == null) {
             startShards(numbers);
         } else if (source.isSharded()) {
-            // The records do not match the current shards. This makes the supervisor start a new full copy of all
-            // shards.
+            // The records do not match the current shards, so have the supervisor start a new full copy of all.
             coverage.markOrderLost(mismatchReason);
         } else {
             throw new SyncException("The target holds a copy of a different source: " + mismatchReason
@@ -200,7 +196,7 @@ public final class PsyncCopier implements SourceCopier {
     }
 
     /** Waits until a shard's copy has applied this offset. Returns whether it did so in time, and its stream still covers no slot. */
-    boolean awaitDrained(ShardCopy copy, long offset, long timeoutNanos) throws InterruptedException {
+    boolean awaitAppliedWithoutSlots(ShardCopy copy, long offset, long timeoutNanos) throws InterruptedException {
         return coverage.await(Map.of(copy.number(), offset), parts::nowNanos, timeoutNanos)
                 && coverage.slots(copy.number()).isEmpty();
     }

@@ -44,7 +44,10 @@ import java.util.function.IntPredicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Runs the copies of a dead process on its spools, as that process would have during a promotion's drain. Confined to one thread. */
+/**
+ * Applies the spools that a dead sync process has left, during a promotion. For each spool it runs a {@link ShardCopy} whose reception is
+ * suspended from the start, and waits until all have drained. Confined to one thread.
+ */
 public final class PsyncSpoolReplay implements SpoolReplay {
 
     /** A directory has a folder for each copy, which has one for each shard. */
@@ -120,14 +123,14 @@ public final class PsyncSpoolReplay implements SpoolReplay {
         return hasSpool;
     }
 
-    /** A process that was restarted with other addresses has left an older spool. */
+    /** Keeps a folder's spool if it reaches further than the shard's best so far. A restart with other addresses leaves several. */
     private void openIfFurther(ShardRecord record, Path folder) throws IOException {
         ShardSpool best = spools.get(record.shardNumber());
         if (best != null && Files.isSameFile(best.spool.folder(), folder)) {
             return;
         }
-        Spool spool = Spool.open(folder, SpoolLimits.of(Long.MAX_VALUE / 2));
-        Spool unused = spool;
+        Spool spool = Spool.open(folder, SpoolLimits.of(Long.MAX_VALUE / 2)); // in effect no limit
+        Spool unused = spool; // or the former best, if this one replaces it
         try {
             Generation generation = spool.current();
             if (generation != null
@@ -145,9 +148,10 @@ public final class PsyncSpoolReplay implements SpoolReplay {
         }
     }
 
-    /** A new full copy would need the source for its checks. */
+    /** Whether the spool goes on where the target is. A new full copy is no option, since its checks need the source. */
     private static boolean continuesTarget(ShardRecord record, Generation generation) {
-        ResumeDecision decision = ResumeDecision.of(record, ShardReceiver.spoolState(record, generation, null), false);
+        ResumeDecision.SpoolState spool = ShardReceiver.spoolState(record, generation, /* refused= */ null);
+        ResumeDecision decision = ResumeDecision.of(record, spool, /* appliedSince= */ false);
         return decision == ResumeDecision.CONTINUE_STREAM || decision == ResumeDecision.RESUME_SNAPSHOT;
     }
 
@@ -186,6 +190,7 @@ public final class PsyncSpoolReplay implements SpoolReplay {
         parts.targetAccess().memory().setShardCount(records.size());
         parts.libraries().expectShards(coverage.shardNames().keySet());
         List<ShardCopy> copies = new ArrayList<>();
+        // A stand-in for the lost source, which knows only its mode and versions.
         try (ServerAccess source = ServerAccess.ofLost(sourceMode(records), versions);
                 AbandonmentWatcher abandonment = AbandonmentWatcher.start(source, "sync", clocks.nanos())) {
             PsyncSourceFactory psync =
@@ -224,13 +229,13 @@ public final class PsyncSpoolReplay implements SpoolReplay {
     }
 
     /**
-     * After a migration, the records of both shards list a slot for a while. Exactly one must go on listing it. Either choice is safe, but
-     * only the new shard can apply further writes to it.
+     * Gives each slot one holder. After a migration, the records of both shards list a slot for a while. Either would be safe as its
+     * holder, but only the new shard can apply further writes to it.
      */
     private Map<Integer, BitSet> heldSlots(List<ShardRecord> records) {
         Map<Integer, BitSet> slotsByShard = new HashMap<>();
         BitSet taken = new BitSet();
-        // First each shard gets the slots that are staying there.
+        // A slot goes to the shard where it was staying at the last poll, or else to the first record that lists it.
         for (ShardRecord record : records) {
             ShardSpool found = spools.get(record.shardNumber());
             BitSet staying = SlotRange.toSet(record.slots());
@@ -249,7 +254,7 @@ public final class PsyncSpoolReplay implements SpoolReplay {
         return slotsByShard;
     }
 
-    /** Records of format 1 do not name it. */
+    /** The first version of the stored format lacks the mode, so there it is guessed. */
     private Deployment.Mode sourceMode(List<ShardRecord> records) {
         DeploymentIdentity source = copy.source();
         if (source != null) {

@@ -15,8 +15,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the keys that a shard's stream uses again after it has deleted them, by reading ahead in its spool. It covers only the time between
- * the last poll that found a slot stable, and the first that found it leaving. Confined to one thread.
+ * Finds the keys that a shard's stream uses again after deleting them, by reading ahead in its spool. Such a deletion was real, and not a
+ * move by MIGRATE. Only keys of slots that may have been leaving are tracked. Confined to one thread.
  */
 final class ReusedKeys {
 
@@ -36,7 +36,7 @@ final class ReusedKeys {
     /** Reads from a unit up to an offset, and returns whether the spool reaches that far. Units must come in stream order. */
     boolean readAhead(ReplicationUnit from, long endOffset) throws IOException, InterruptedException {
         CommandStream ahead = stream;
-        if (ahead == null || offset < from.endOffset()) {
+        if (ahead == null || offset < from.endOffset()) { // the copy has overtaken this reader, so it starts anew
             ahead = generation.commandsFrom(from.endOffset(), from.databaseAfter());
             stream = ahead;
             lastUseOffsets.clear();

@@ -21,9 +21,9 @@ import org.jspecify.annotations.Nullable;
  * <p>One thread writes it. It then receives the replies on the connection's event loop.
  */
 final class SentTransaction implements Consumer<Reply> {
-    /* The requests are MULTI, the commands, the checkpoint and EXEC. If the target refuses to queue a command, it executes nothing.
-     * If a command fails during EXEC, the others are still executed. Its keys then differ from the source's, and the checkpoint
-     * does not show that. */
+    /* The requests are MULTI, the commands with a SELECT at each change of database, a SELECT 0 if needed, the checkpoint's HSET, and
+     * EXEC. If the target refuses to queue a command, it executes nothing. If a command fails during EXEC, the others are still
+     * executed. Its keys then differ from the source's, and the checkpoint does not show that. */
 
     private static final byte[] MULTI = ascii("*1\r\n$5\r\nMULTI\r\n");
     private static final byte[] EXEC = ascii("*1\r\n$4\r\nEXEC\r\n");
@@ -57,7 +57,7 @@ final class SentTransaction implements Consumer<Reply> {
 
     // Confined to the event loop.
     private int received;
-    private Reply.@Nullable Failure failure;
+    private Reply.@Nullable Failure failure; // the first error reply
 
     /**
      * @param checked the commands to send: those of the transaction, and any probes
@@ -75,14 +75,12 @@ final class SentTransaction implements Consumer<Reply> {
         this.replies = new ArrayList<>(checked.commands().size());
         this.suspectKeys = suspectKeys;
         this.onComplete = onComplete;
-        // MULTI, the checkpoint's HSET, and EXEC
-        int count = 3;
+        int count = 3; // MULTI, HSET and EXEC
         int database = 0;
         long length = FRAME_BYTES;
         for (TargetCommand command : checked.commands()) {
             length += command.args().maxEncodedBytes();
-            // A change of database adds a SELECT.
-            count += command.database() == database ? 1 : 2;
+            count += command.database() == database ? 1 : 2; // with a SELECT
             database = command.database();
         }
         this.replyCount = count + (database == 0 ? 0 : 1);
@@ -94,10 +92,7 @@ final class SentTransaction implements Consumer<Reply> {
         return bytes;
     }
 
-    /**
-     * If the transaction is large, registers it with the node until it is answered, so that a connection failure can be attributed to its
-     * largest key. A server applies its size limit to a transaction as a whole.
-     */
+    /** Lets a connection failure name the largest key of a large transaction, since a server's size limit applies to the whole of it. */
     void trackIfLarge(TargetNode primary) {
         if (bytes < LargeKeyFailures.LARGE_BYTES) {
             return;
@@ -129,14 +124,13 @@ final class SentTransaction implements Consumer<Reply> {
         return transaction.slot();
     }
 
-    /** How many replies there will be. */
     int replyCount() {
         return replyCount;
     }
 
     /**
-     * Appends the requests, as {@link RespCommand#writeTo(RespBuffer, ByteBuf)} does. The connection must have database 0 selected, and
-     * has it again afterwards.
+     * Appends the requests to {@code out}, through {@code buffer}. The connection must have database 0 selected, and has it again
+     * afterwards.
      *
      * @param checkpointPrefix what stands before the offset in the text of a {@link SlotCheckpoint}
      */
@@ -185,8 +179,9 @@ final class SentTransaction implements Consumer<Reply> {
      * such as that of a SELECT or the checkpoint; null if there is none.
      */
     private @Nullable String checkResults(List<Reply> results) {
-        if (results.size() != replyCount - 2) {
-            return "the number of replies to EXEC was " + results.size() + "; expected " + (replyCount - 2);
+        int expected = replyCount - 2; // without MULTI and EXEC
+        if (results.size() != expected) {
+            return "the number of replies to EXEC was " + results.size() + "; expected " + expected;
         }
         String execError = null;
         int index = 0;
@@ -196,13 +191,14 @@ final class SentTransaction implements Consumer<Reply> {
                 database = command.database();
                 execError = results.get(index++) instanceof Reply.Failure error ? error.text() : execError;
             }
-            replies.add(results.get(index));
-            TargetCommand.Mismatch mismatch = command.checkReply(results.get(index++));
+            Reply result = results.get(index++);
+            replies.add(result);
+            TargetCommand.Mismatch mismatch = command.checkReply(result);
             if (mismatch != null) {
                 suspectKeys.reportMismatch(command, mismatch);
             }
         }
-        for (; index < results.size(); index++) {
+        for (; index < results.size(); index++) { // SELECT 0 and the checkpoint
             execError = results.get(index) instanceof Reply.Failure error ? error.text() : execError;
         }
         return execError;

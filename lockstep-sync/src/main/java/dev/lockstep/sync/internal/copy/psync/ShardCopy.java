@@ -65,12 +65,11 @@ final class ShardCopy extends CopyThread {
     private final CopyParts parts;
     private final ShardProgress progress;
     private final SourceReader reader;
-    /** The keys that may differ in the target, and must be copied again. */
     private final SuspectKeys suspectKeys;
     /** Keeps a full copy from writing until the snapshots of all shards have been checked. */
     private final SnapshotCheckBarrier barrier;
 
-    /** Which shard's stream carries the writes of each slot. Null if the source is not a cluster. */
+    /** The holder of each slot, shared by all shards' copies. Null if the source is not a cluster. */
     private final @Nullable SlotCoverage coverage;
 
     /** Why the target is known to differ; null if it is not, or once DIVERGED has been recorded in the target. */
@@ -79,7 +78,7 @@ final class ShardCopy extends CopyThread {
     /** What the full copy waits for at the barrier; empty if it does not wait. */
     private volatile Message barrierWaitReason = Message.EMPTY;
 
-    private final DatabaseMixing targetMixing = new DatabaseMixing();
+    private final DatabaseMixing targetMixing = new DatabaseMixing(); // detects a fault of Valkey's slot migration
     private int consecutiveDivergences;
     private volatile Message stallReason = Message.EMPTY;
     private volatile boolean hasFollowedStream;
@@ -146,7 +145,6 @@ final class ShardCopy extends CopyThread {
             coverage.setReceiver(shardNumber, receiver);
         }
         this.suspectKeys = new SuspectKeys(parts.selection(), parts.heapShare(MemoryBudget.Use.SUSPECT_KEYS));
-
         this.progress = new ShardProgress(shard, parts::nowNanos, events, receiver.timeline());
         this.reader = new SourceReader(shard, newNodes(), parts.heapShare(MemoryBudget.Use.REPAIRS));
     }
@@ -199,10 +197,10 @@ final class ShardCopy extends CopyThread {
 
     SourceCopier.Backlog backlog() {
         Generation generation = receiver.activeGeneration();
-        // A new shard's snapshot needs the source. The target has its keys from their former shards.
-        boolean isLeftOut = receiver.isSuspended() && ownedSlots().isEmpty() && !hasFollowedStream;
+        // A drain leaves out a new shard, whose snapshot needs the source. The target has its keys from other shards.
+        boolean isLeftOut = receiver.isSuspended() && heldSlots().isEmpty() && !hasFollowedStream;
         if (generation == null || isLeftOut) {
-            return new SourceCopier.Backlog(isLeftOut, false, 0, 0);
+            return new SourceCopier.Backlog(/* isDrained= */ isLeftOut, /* isAdvancing= */ false, 0, 0);
         }
         OptionalLong remainingBytes = bytesAfterDrain;
         boolean drained = remainingBytes.isPresent() && receiver.isSuspended();
@@ -210,7 +208,7 @@ final class ShardCopy extends CopyThread {
         long bytes = drained
                 ? remainingBytes.getAsLong()
                 : progress.unappliedBytes(generation.origin().offset(), endOffset);
-        return new SourceCopier.Backlog(drained, progress.isAdvancing(), bytes, endOffset);
+        return new SourceCopier.Backlog(drained, progress.pollAdvancing(), bytes, endOffset);
     }
 
     /** Reports why this copy, which has been stopped, is not restarted yet. */
@@ -248,10 +246,7 @@ final class ShardCopy extends CopyThread {
         return progress.progressCounter();
     }
 
-    /**
-     * If slot migrations have made the order between the shards' streams unknown, this only records the fact. {@code ShardSupervisor} then
-     * restarts all shards.
-     */
+    /** If the order between the shards' streams is lost, this only records that. {@code ShardSupervisor} then restarts all shards. */
     @Override
     protected void onExit(@Nullable RuntimeException reason) {
         reader.close();
@@ -270,11 +265,11 @@ final class ShardCopy extends CopyThread {
         try (TargetNodes primaries = parts.targetAccess().connect();
                 SourceNodes nodes = newNodes()) {
             CopySession session =
-                    CopySession.open(shardNumber, receiver, reader, parts, primaries, this::ownedSlots, progress);
+                    CopySession.open(shardNumber, receiver, reader, parts, primaries, this::heldSlots, progress);
             TargetStore store = session.store();
             ShardRecord record = store.readShardRecord(shardNumber);
             readSyncedTime(store);
-            // A slot that moves in the target ends the session, so this sees each move that had writes.
+            // A slot that moves in the target ends the session, so checking here sees each move that had writes.
             if (primaries.isSharded()
                     && parts.targetAccess().databaseCount() > 1
                     && targetMixing.update(primaries.readFacts())
@@ -311,7 +306,7 @@ final class ShardCopy extends CopyThread {
             bytesAfterDrain = OptionalLong.empty();
             if (coverage != null) {
                 // Until the next session, the other shards must assume the worst.
-                coverage.setAppliedOffset(shardNumber, SlotCoverage.UNKNOWN_OFFSET, /* delaysExpiry= */ true);
+                coverage.setAppliedOffset(shardNumber, SlotCoverage.UNKNOWN_OFFSET, /* mayHaveGrace= */ true);
             }
         }
     }
@@ -329,7 +324,7 @@ final class ShardCopy extends CopyThread {
         String reason = String.valueOf(divergenceReason.get());
         store.write(record.withPhase(ShardRecord.Phase.DIVERGED));
         divergenceReason.set(null);
-        // While another copy fills the source, each of its large values may cause a full copy here.
+        // A value that another sync has built in the source may be too large to repair. That does not count as a fault.
         if (!suspectKeys.hasUpstreamValue() && ++consecutiveDivergences > MAX_DIVERGENCES) {
             throw new OperatorNeededException(
                     "Source shard " + shard + " has diverged from the target again after " + MAX_DIVERGENCES
@@ -339,36 +334,24 @@ final class ShardCopy extends CopyThread {
         LOG.warn("Starting a new full copy of source shard {}: {}", shardNumber, reason);
     }
 
-    /**
-     * Checks that the target has lost no data, chooses the generation to resume from, runs the full copy if one is needed, and then follows
-     * the stream.
-     */
+    /** Chooses the generation to resume from, runs the full copy if one is needed, and then follows the stream. */
     private void resume(CopySession session, @Nullable ShardRecord latest, SourceNodes nodes)
             throws RetryLaterException, InterruptedException, IOException {
         TargetStore store = session.store();
-        ShardRecord stored = latest;
-        if (latest == null || latest.phase() == ShardRecord.Phase.DIVERGED) {
-            session.evictions().requireEvictionStopped(); // before the source makes a snapshot
-        } else {
-            session.evictions().check();
-            stored = store.watchCanaries(latest).check();
-        }
+        ShardRecord stored = checkTargetIntact(session, latest);
         ShardRecordWriter recordWriter = new ShardRecordWriter(session, stored);
         SlotMigrationCoordinator migrations = coverage == null
                 ? null
                 : new SlotMigrationCoordinator(session, recordWriter, coverage, nodes, suspectKeys, this::isStopped);
-        // Handles the slots that migrate to this shard. Null if the source is not a cluster, or if this is a new shard
-        // that has no slots yet. An established shard's snapshot must wait until none of its slots moves.
-        SlotTakeover takeover = migrations == null || ownedSlots().isEmpty() ? null : migrations.takeover();
+        // Null unless the shard holds slots of a cluster. Only then must its snapshot wait until no slot moves.
+        SlotTakeover takeover = migrations == null || heldSlots().isEmpty() ? null : migrations.takeover();
+        boolean isNewShard = migrations != null && takeover == null;
         if (takeover != null && (stored == null || stored.phase() == ShardRecord.Phase.DIVERGED)) {
             takeover.checkSlotsStable(); // before the source makes a snapshot
-        } else if (coverage != null
-                && takeover == null
-                && (stored == null || stored.phase() == ShardRecord.Phase.COPY)) {
+        } else if (coverage != null && isNewShard && (stored == null || stored.phase() == ShardRecord.Phase.COPY)) {
             coverage.importLog(shardNumber).expectSnapshot();
         }
-        // From here until the stream is followed, a stop may interrupt the thread, because the next session can resume
-        // at any point.
+        // Until the stream is followed, a stop may interrupt the thread, since a session can resume from any point.
         allowInterrupt();
         Map<Integer, Long> checkpoints = stored == null ? Map.of() : store.readCheckpoints(stored);
         long maxAppliedOffset = checkpoints.isEmpty() ? -1 : Collections.max(checkpoints.values());
@@ -390,9 +373,8 @@ final class ShardCopy extends CopyThread {
                 fullCopy.requestPreexistingKeys();
                 checkSnapshot(session, generation, stored);
                 fullCopy.begin(recordWriter, suspectKeys);
-
-                if (coverage != null) {
-                    ownedSlots().stream().forEach(coverage.handoffs()::remove);
+                if (coverage != null) { // the new snapshot makes it irrelevant how the slots came here
+                    heldSlots().stream().forEach(coverage.handoffs()::remove);
                 }
             } else {
                 // This shard needs no new snapshot, so the other shards need not wait for one.
@@ -404,16 +386,7 @@ final class ShardCopy extends CopyThread {
                 migrations.setGeneration(generation);
             }
             if (recordWriter.phase() == ShardRecord.Phase.COPY) {
-                if (migrations == null) {
-                    fullCopy.run(recordWriter, /* ownSlots= */ null, ownedSlots());
-                } else if (takeover != null) {
-                    fullCopy.run(recordWriter, ownedSlots(), ownedSlots());
-                } else {
-                    // A new shard copies the slots that it owns or imports, and must still have them afterwards.
-                    SlotMigrationCoordinator.SnapshotSlots slots = migrations.prepareNewShard();
-                    fullCopy.run(recordWriter, slots.copied(), slots.replaced());
-                    migrations.takeover().checkSlotsKept(slots.copied());
-                }
+                copySnapshot(fullCopy, recordWriter, migrations, isNewShard);
             }
             forbidInterrupt();
             hasFollowedStream = true;
@@ -424,6 +397,33 @@ final class ShardCopy extends CopyThread {
                             new FlushGuard(session, generation, abandonment, () -> sourceAccess.shard(shard)));
         } catch (IOException e) {
             throw session.spoolReadFailure(generation, e);
+        }
+    }
+
+    /** Checks that the target has neither evicted nor lost keys. Returns the record to resume from, which a rollback makes older. */
+    private static @Nullable ShardRecord checkTargetIntact(CopySession session, @Nullable ShardRecord latest)
+            throws RetryLaterException, InterruptedException {
+        if (latest == null || latest.phase() == ShardRecord.Phase.DIVERGED) {
+            session.evictions().requireEvictionStopped(); // before the source makes a snapshot
+            return latest;
+        }
+        session.evictions().check();
+        return session.store().watchCanaries(latest).check();
+    }
+
+    private void copySnapshot(
+            ShardFullCopy fullCopy,
+            ShardRecordWriter recordWriter,
+            @Nullable SlotMigrationCoordinator migrations,
+            boolean isNewShard)
+            throws RetryLaterException, InterruptedException, IOException {
+        if (migrations != null && isNewShard) {
+            // A new shard copies the slots that it owns or imports, and must still have them afterwards.
+            SlotMigrationCoordinator.SnapshotSlots slots = migrations.prepareNewShard();
+            fullCopy.run(recordWriter, slots.copied(), slots.replaced());
+            migrations.takeover().checkSlotsKept(slots.copied());
+        } else {
+            fullCopy.run(recordWriter, migrations == null ? null : heldSlots(), heldSlots());
         }
     }
 
@@ -442,8 +442,8 @@ final class ShardCopy extends CopyThread {
         }
     }
 
-    /** The slots whose writes this shard's stream currently carries; all slots if the source is not a cluster. */
-    private BitSet ownedSlots() {
+    /** All slots if the source is not a cluster. */
+    private BitSet heldSlots() {
         return coverage == null ? SlotSets.all() : coverage.slots(shardNumber);
     }
 }

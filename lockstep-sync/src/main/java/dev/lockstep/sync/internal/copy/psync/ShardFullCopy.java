@@ -35,10 +35,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Copies the snapshot of one source shard, and removes the target's keys that the snapshot lacks. Its position is saved in the shard's
- * progress record in the target, so that an interrupted copy can resume. Confined to one thread.
- *
- * <p>Expiry times are postponed, so that no key expires in the target before the stream can renew it. This class lists the expiring keys,
- * so that their true times can be restored later.
+ * record, so that an interrupted copy can resume. It lists the expiring keys, whose grace is removed later. Confined to one thread.
  */
 final class ShardFullCopy implements AutoCloseable {
 
@@ -58,10 +55,7 @@ final class ShardFullCopy implements AutoCloseable {
         this.expiringKeys = new ExpiringKeys(session, generation.newKeyList("expiring"));
     }
 
-    /**
-     * Requests a list of the keys that the target already has in the shard's slots. Call it before waiting for the other shards, so that
-     * one scan of the target serves them all.
-     */
+    /** Requests a list of the target's keys in the shard's slots. Call it before waiting for other shards, so that one scan serves all. */
     void requestPreexistingKeys() {
         preexistingRequest = parts.preexistingKeys().request(session.slots().get(), generation.newKeyList("former"));
     }
@@ -73,21 +67,20 @@ final class ShardFullCopy implements AutoCloseable {
         parts.pendingWipe().runIfPending(session.primaries());
         session.evictions().recordBaseline();
         StreamStart origin = generation.origin();
-        // The zeros are the stream's selected database, the position in the snapshot, and the count of key repairs.
         ShardRecord initialRecord = new ShardRecord(
                 session.shardNumber(),
                 RandomIds.next(),
                 ShardRecord.Phase.COPY,
                 origin.replicationId(),
                 origin.offset(),
-                0,
-                0,
-                0,
+                /* database= */ 0,
+                /* snapshotPosition= */ 0,
+                /* repairs= */ 0,
                 generation.id(),
                 SlotRange.of(session.slots().get()),
                 RdbSplitter.factsOf(Objects.requireNonNull(generation.snapshot()))
                         .slotImports());
-        session.store().watchCanaries(initialRecord).write();
+        session.store().watchCanaries(initialRecord).write(); // markers whose absence later shows a loss of data
         recordWriter.write(initialRecord);
         // A full copy overwrites everything, so no key is suspected of differing any more.
         suspectKeys.clear();
@@ -114,6 +107,8 @@ final class ShardFullCopy implements AutoCloseable {
         // Delete the partly built large values of an earlier attempt.
         parts.newValueWriter(session.primaries())
                 .removeLeftovers(session.slots().get()::get);
+
+        // 1. Find out whether the target has keys that the snapshot may lack.
         SnapshotCopier copier = new SnapshotCopier(
                 snapshot,
                 session.primaries(),
@@ -124,13 +119,13 @@ final class ShardFullCopy implements AutoCloseable {
                 parts.warnings());
         TargetSweep sweep = new TargetSweep(session.primaries(), sweptSlots, parts.selection());
         KeyList preexisting = preexistingKeys(sweptSlots);
-        // An empty target will have no keys to remove.
         boolean isTargetEmpty =
                 (preexisting != null && preexisting.isComplete()) ? preexisting.isEmpty() : sweep.isKnownEmpty();
+
+        // 2. Copy the snapshot. Unless the target is empty, remember the hashes of its keys.
         copier.setLargeValueLocks(parts.targetAccess()::largeValueLock);
         copier.setMayOverwrite(!isTargetEmpty);
-        // List the expiring keys only if exactly the shard's current slots are copied. A source that is not a cluster
-        // (ownSlots is null) needs no list: one scan of the target finds its expiring keys.
+        // The list of expiring keys must have exactly the shard's slots. Without a cluster, one scan is as good.
         listsExpiringKeys = session.slots().get().equals(ownSlots);
         KeyHashSet snapshotKeys = isTargetEmpty
                 ? null
@@ -139,6 +134,8 @@ final class ShardFullCopy implements AutoCloseable {
         copyFrom(copier, snapshot, record.snapshotPosition(), observer);
         copier.facts().skippedModuleTypes().forEach(type -> parts.warnings().accept(ModuleData.notCopiedWarning(type)));
         session.progress().onSnapshotProgress(snapshot.length(), snapshot.length(), copier.keysRead());
+
+        // 3. Remove what the snapshot lacks, and record the end of the full copy.
         if (snapshotKeys != null) {
             deleteAllExcept(snapshotKeys, sweep, preexisting);
             // If the keys' hashes do not fit into memory at once, each partition needs its own pass.
@@ -150,19 +147,23 @@ final class ShardFullCopy implements AutoCloseable {
         if (preexistingRequest != null) {
             preexistingRequest.close();
         }
-        // Remove the target's function libraries that no shard has, unless others may have loaded them: another
-        // application, another copy, or another member of this copy.
-        if (!parts.selection().sharesTarget() && parts.options().member.isOnly()) {
-            parts.libraries()
-                    .onSnapshotCopied(
-                            session.shardNumber(),
-                            observer.libraries,
-                            session.primaries().connections());
-        }
+        removeStaleLibraries(observer.libraries);
         int database = copier.facts().streamDatabase();
         recordWriter.writeDurably(record.withSnapshotPosition(0)
                 .withPosition(record.replicationId(), record.offset(), database)
                 .withPhase(ShardRecord.Phase.CATCH_UP));
+    }
+
+    /** Removes the target's function libraries that no shard has, unless another application, copy or member may have loaded them. */
+    private void removeStaleLibraries(Set<@Nullable String> ofSnapshot)
+            throws RetryLaterException, InterruptedException {
+        if (!parts.selection().sharesTarget() && parts.options().member.isOnly()) {
+            parts.libraries()
+                    .onSnapshotCopied(
+                            session.shardNumber(),
+                            ofSnapshot,
+                            session.primaries().connections());
+        }
     }
 
     /** The keys that the target had in these slots before this copy; null if they were not listed. */
@@ -181,9 +182,7 @@ final class ShardFullCopy implements AutoCloseable {
         }
     }
 
-    /**
-     * Returns the list of the snapshot's expiring keys. If {@code run} has not filled it, it is closed first, which marks it as incomplete.
-     */
+    /** Hands over the list of the snapshot's expiring keys, marked as incomplete unless {@link #run} has filled it. */
     ExpiringKeys expiringKeys() {
         if (!listsExpiringKeys) {
             expiringKeys.close();
@@ -264,12 +263,11 @@ final class ShardFullCopy implements AutoCloseable {
         @Override
         public void onLibrary(byte[] code) throws RetryLaterException, InterruptedException {
             libraries.add(FunctionLibraries.parseName(new String(code, StandardCharsets.UTF_8)));
-            // In a shared target, this throws rather than replace a different library of the same name that this
-            // copy did not load.
+            // In a shared target, this throws rather than replace another's library of the same name.
             SharedLibraries.claimLibrary(session.primaries(), code);
         }
 
-        /** A large value is received whole before it is sent, and either link may be the slow one. So each counts for half. */
+        /** Progress within a large value: receiving it counts for the first half, sending it for the second. Either link may be slow. */
         @Override
         public void onValueRead(long start, long position) {
             report((start + position) / 2);

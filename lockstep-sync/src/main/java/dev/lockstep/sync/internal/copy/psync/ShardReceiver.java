@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Owns one source shard's replication connection and its spool. Serves one {@link ShardCopy}. Thread-safe. */
+/** Receives one source shard's snapshot and stream into its spool, polls its primary, and explains why nothing arrives. Thread-safe. */
 final class ShardReceiver implements SourceListener, AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(ShardReceiver.class);
@@ -43,9 +43,7 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
     private volatile @Nullable Generation refusedGeneration;
 
     private volatile Message lastError = Message.EMPTY;
-    /**
-     * Why the last snapshot did not arrive; empty once one has. Unlike {@code lastError}, it is not cleared when the next attempt starts.
-     */
+    /** Why the last snapshot did not arrive; empty once one has. Unlike {@code lastError}, it outlasts the start of the next attempt. */
     private volatile Message snapshotError = Message.EMPTY;
 
     private volatile boolean snapshotArriving;
@@ -86,7 +84,7 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
      */
     Resumed resume(@Nullable ShardRecord record, long maxAppliedOffset)
             throws IOException, RetryLaterException, InterruptedException {
-        checkStopped();
+        throwIfStopped();
         Generation current = spool.current();
         ResumeDecision decision =
                 ResumeDecision.of(record, spoolState(record, current, refusedGeneration), maxAppliedOffset >= 0);
@@ -96,7 +94,7 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
             case REQUEST_SNAPSHOT -> requestSnapshot(current);
         };
         if (decision == ResumeDecision.CONTINUE_STREAM || decision == ResumeDecision.REQUEST_STREAM) {
-            next.setAppliedOffset(maxAppliedOffset);
+            next.setAppliedOffset(maxAppliedOffset); // only a server that has these writes may continue the stream
         }
         if (decision == ResumeDecision.REQUEST_STREAM && started) {
             source.reconnect(Message.of("sync.link.other-offset"));
@@ -123,10 +121,7 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
         return awaitSnapshot();
     }
 
-    /**
-     * Returns whether the spool has the stream from the record's offset, which snapshot it has, and whether the source has already refused
-     * to continue the stream that the target followed.
-     */
+    /** @param refused the generation that the source last refused to continue; null if there is none */
     static ResumeDecision.SpoolState spoolState(
             @Nullable ShardRecord record, @Nullable Generation current, @Nullable Generation refused) {
         boolean wasRefused =
@@ -164,7 +159,7 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
             if (current != null && current.snapshot() != null) {
                 return current;
             }
-            checkStopped();
+            throwIfStopped();
             wait(POLL_MILLIS);
         }
         throw new RetryLaterException(Message.join(
@@ -175,7 +170,7 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
 
     /** @throws RetryLaterException if this generation has been replaced by another one */
     void requireCurrent(Generation generation) throws RetryLaterException {
-        checkStopped();
+        throwIfStopped();
         if (!isCurrent(generation)) {
             throw new RetryLaterException(
                     snapshotError.isEmpty() ? Message.of("sync.psync.full-resync") : snapshotError);
@@ -192,7 +187,7 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
         return spool.current() == generation;
     }
 
-    private void checkStopped() {
+    private void throwIfStopped() {
         String reason = stopReason;
         if (reason != null) {
             throw new OperatorNeededException("Replication from the source has stopped: " + reason);

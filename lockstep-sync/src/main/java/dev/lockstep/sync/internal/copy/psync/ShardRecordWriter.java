@@ -33,6 +33,7 @@ final class ShardRecordWriter {
         return record != null && record.phase() == ShardRecord.Phase.LIVE;
     }
 
+    /** Writes the record with the slots that the shard holds now. */
     void write(ShardRecord next) throws RetryLaterException, InterruptedException {
         write(next, session.slots().get());
     }
@@ -50,10 +51,7 @@ final class ShardRecordWriter {
         session.replicaWait().await();
     }
 
-    /**
-     * Records slots that have moved to the shard. If a lagging copy may have extended their keys' expiry times by a grace period, the shard
-     * is no longer live.
-     */
+    /** Records slots that have moved to the shard. If their keys may have grace, a live shard falls back to the phase BEHIND. */
     void addSlots(BitSet addedSlots, boolean mayHaveGrace) throws RetryLaterException, InterruptedException {
         ShardRecord before = record;
         if (before != null) {

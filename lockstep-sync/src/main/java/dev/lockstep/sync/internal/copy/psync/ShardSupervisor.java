@@ -68,9 +68,7 @@ final class ShardSupervisor {
                 if (orderLostReason != null) {
                     startOver(orderLostReason);
                 }
-                // The initial snapshots wait at a barrier until all shards are ready. Polling lets it open even if no
-                // shard is waiting.
-                copier.pollBarrier();
+                copier.pollBarrier(); // lets it open even if no shard is waiting at it
                 startNewShards();
                 retireEmptyShards();
             }
@@ -81,10 +79,7 @@ final class ShardSupervisor {
         }
     }
 
-    /**
-     * Starts a copy for each new shard that owns or imports slots. A node without slots is ignored, since it may be about to become a
-     * replica.
-     */
+    /** Starts a copy for each new shard that owns or imports slots. Any other node may be about to become a replica. */
     private void startNewShards() throws InterruptedException {
         List<Shard> shards = copier.shards();
         if (shards.stream().allMatch(copier::isCopying)) {
@@ -108,10 +103,7 @@ final class ShardSupervisor {
         return view != null && !view.slots().isStable();
     }
 
-    /**
-     * Reads a shard's slots and replication offset from its primary. On failure, drops the connections, which reopen on demand, and returns
-     * null.
-     */
+    /** Asks a shard's primary. On failure it drops the connections, which reopen on demand, and returns null. */
     private SourceNodes.@Nullable SlotsAtPosition readSlots(String shard) throws InterruptedException {
         try {
             return nodes.readSlots(shard);
@@ -125,9 +117,10 @@ final class ShardSupervisor {
     /** Whether the shard has none of this member's slots any more, and all its writes have been applied to the target. */
     private boolean hasOnlyOtherMembersSlots(ShardCopy copy) throws InterruptedException {
         SourceNodes.SlotsAtPosition view = options.member.isOnly() ? null : readSlots(copy.shard());
+        long timeoutNanos = TimeUnit.MILLISECONDS.toNanos(POLL_MILLIS);
         return view != null
                 && view.slots().ownedOrImporting().isEmpty()
-                && copier.awaitDrained(copy, view.position().offset(), TimeUnit.MILLISECONDS.toNanos(POLL_MILLIS));
+                && copier.awaitAppliedWithoutSlots(copy, view.position().offset(), timeoutNanos);
     }
 
     /** Removes the copies of shards that gave away all their slots and left, or that have only the slots of other members. */
@@ -153,7 +146,7 @@ final class ShardSupervisor {
         LOG.warn("Starting a new full copy of all source shards: {}", reason);
         copier.stopAll();
         copier.reportBlocked(Message.of("sync.copy.starting-over", reason));
-        while (!deleteRecords() || !slotsAreStable()) {
+        while (!deleteRecords() || !watchSlotsStayStable()) {
             Thread.sleep(POLL_MILLIS);
         }
         copier.restartAll();
@@ -170,8 +163,8 @@ final class ShardSupervisor {
         }
     }
 
-    /** Whether no slot has moved for a while, and each primary agrees with the topology. */
-    private boolean slotsAreStable() throws InterruptedException {
+    /** Watches the source for some seconds. Returns false as soon as a slot moves, or a primary disagrees with the topology. */
+    private boolean watchSlotsStayStable() throws InterruptedException {
         try {
             long startNanos = clocks.nowNanos();
             while (clocks.nowNanos() - startNanos < STABLE_NANOS) {

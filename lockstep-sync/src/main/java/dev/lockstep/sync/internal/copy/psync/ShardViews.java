@@ -13,9 +13,13 @@ import java.util.Objects;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
-/** Reads one source shard's slots and offset, also after it has given away its last slot (dissolved), or has been lost. Thread-safe. */
+/**
+ * Reads one source shard's slots and offset for the copies of all shards. A dissolved shard has no primary, so its final offset is read
+ * once from its former one. During a drain, the recorded polls and the spool answer in place of the source. Thread-safe.
+ */
 final class ShardViews {
 
+    /** @param isFinal whether the shard has dissolved, so that the view no longer changes */
     private record Sample(Node primary, SourceNodes.SlotsAtPosition view, boolean isFinal) {}
 
     private final String shard;
@@ -44,7 +48,7 @@ final class ShardViews {
         }
     }
 
-    /** @param nodes the calling thread's connections */
+    /** Asks the shard's primary, over the calling thread's connections. */
     SourceNodes.SlotsAtPosition read(SourceNodes nodes) throws RetryLaterException, InterruptedException {
         Sample previous = latest.get();
         Node primary = nodes.primaryOf(shard);
@@ -56,7 +60,7 @@ final class ShardViews {
             return view;
         } catch (RetryLaterException | SlotsMovedException e) {
             Node current = nodes.primaryOf(shard);
-            boolean mayHaveDissolved = current == null || current.reachable();
+            boolean mayHaveDissolved = current == null || current.reachable(); // not if its primary is just down
             SourceNodes.SlotsAtPosition finalView =
                     previous != null && mayHaveDissolved ? readFinal(nodes, previous) : null;
             if (finalView == null) {
@@ -66,6 +70,7 @@ final class ShardViews {
         }
     }
 
+    /** The last view of a dissolved shard; null if its former primary does not show one. */
     private SourceNodes.@Nullable SlotsAtPosition readFinal(SourceNodes nodes, Sample previous)
             throws InterruptedException {
         if (previous.isFinal) {
@@ -87,17 +92,13 @@ final class ShardViews {
         }
     }
 
-    /**
-     * The slots at the last poll, and the end of the spool.
-     *
-     * @throws SlotsMovedException if either is missing
-     */
+    /** The slots at the last poll, and the end of the spool. Throws {@link #orderNotRecorded} if either is missing. */
     SourceNodes.SlotsAtPosition lastKnown() {
         ShardReceiver current = receiver;
         Generation generation = current == null ? null : current.currentGeneration();
         SlotView view = current == null ? null : current.polls().slots().view();
         if (generation == null || view == null) {
-            throw notRecorded();
+            throw orderNotRecorded();
         }
         Sample sample = latest.get();
         return new SourceNodes.SlotsAtPosition(
@@ -118,13 +119,13 @@ final class ShardViews {
             position = sample.view.position();
         }
         if (position == null || position.offset() > last.position().offset()) {
-            throw notRecorded();
+            throw orderNotRecorded();
         }
         return new SourceNodes.SlotsAtPosition(last.slots(), position);
     }
 
     /** Ends a shard's drain at a write whose order only the source could tell. */
-    static SlotsMovedException notRecorded() {
+    static SlotsMovedException orderNotRecorded() {
         return new SlotsMovedException(Message.of("sync.slots.order-not-recorded"));
     }
 

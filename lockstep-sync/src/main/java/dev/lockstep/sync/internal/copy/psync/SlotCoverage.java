@@ -20,8 +20,9 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Orders the replication streams of a Redis Cluster source while slots migrate. It tracks each slot's holder (the shard whose stream
- * currently carries its writes), and how far each shard's copy has applied its stream. Shards are identified by their numbers. Thread-safe.
+ * The state that the copies of a cluster's shards share, to keep their streams in order while slots migrate. It has each slot's holder, and
+ * lets one copy wait until another has applied an offset. Each copy also publishes here what the others need to follow a migration: its
+ * shard's views, imports and spool, and up to when the target has its writes. Shards are identified by their numbers. Thread-safe.
  */
 final class SlotCoverage {
     /* When a slot moves from shard A to shard B, the commands for its keys are first in A's stream, then in B's. B's commands must not
@@ -39,7 +40,7 @@ final class SlotCoverage {
         final String shardName;
         final ShardViews views;
         final ImportLog importLog = new ImportLog();
-        BitSet slots;
+        final BitSet slots;
         /** The slots that this shard has held, and that other shards have taken over since. */
         final BitSet transferredSlots = new BitSet();
 
@@ -47,9 +48,9 @@ final class SlotCoverage {
         long lastTransferOffset = -1;
 
         long appliedOffset = UNKNOWN_OFFSET;
-        boolean delaysExpiry = true;
+        boolean mayHaveGrace = true;
 
-        /** Whether a promotion has stopped the stream, and the copy has applied all of it that it can. */
+        /** Whether a drain has applied all of the stream that it can. */
         boolean hasEnded;
 
         /** The target has every write of this shard's stream before this time; null if that is unknown. */
@@ -198,9 +199,9 @@ final class SlotCoverage {
     }
 
     /**
-     * Records the time before which the target has every write of a shard's stream.
+     * Records the time before which the target has every write of a shard's stream. Null keeps the earlier time.
      *
-     * @param hasEnded whether a promotion has stopped the stream, and the copy has applied all of it that it can
+     * @param hasEnded whether a drain has applied all of the stream that it can
      */
     synchronized void setSynced(int shardNumber, @Nullable Long nanos, boolean hasEnded) {
         ShardState state = stateOf(shardNumber);
@@ -230,7 +231,7 @@ final class SlotCoverage {
         BitSet undisputed = history.stayingSlots();
         states.forEach((number, other) -> {
             PrimaryPolls polls = other.views.polls();
-            if (number != shardNumber && polls != null) { // it learns of an atomic handoff first
+            if (number != shardNumber && polls != null) { // the new owner is the first to learn of an atomic handoff
                 undisputed.andNot(polls.slots().ownedSlots());
             }
         });
@@ -238,18 +239,24 @@ final class SlotCoverage {
         leaving.andNot(undisputed);
         long nanos = streamNanos;
         for (int slot = leaving.nextSetBit(0); slot >= 0; slot = leaving.nextSetBit(slot + 1)) {
-            SlotHistory.Migration migration = history.migrationAt(slot, Long.MAX_VALUE);
-            Long slotNanos = migration == null ? null : migration.stableNanos();
-            Long importersNanos = earliestSyncedNanos(importersOf(slot, shardNumber));
-            if (slotNanos == null || (importersNanos != null && importersNanos - slotNanos > 0)) {
-                slotNanos = importersNanos;
-            }
+            Long slotNanos = syncedNanosOfLeavingSlot(shardNumber, history, slot);
             if (slotNanos == null) {
                 return null;
             }
             nanos = slotNanos - nanos < 0 ? slotNanos : nanos;
         }
         return nanos;
+    }
+
+    /** The later of two times: when the slot was last seen staying, and up to when the target has the writes of all its importers. */
+    private @Nullable Long syncedNanosOfLeavingSlot(int holder, SlotHistory history, int slot) {
+        SlotHistory.Migration migration = history.migrationAt(slot, Long.MAX_VALUE);
+        Long stableNanos = migration == null ? null : migration.stableNanos();
+        Long importersNanos = earliestSyncedNanos(importersOf(slot, holder));
+        if (stableNanos == null) {
+            return importersNanos;
+        }
+        return importersNanos != null && importersNanos - stableNanos > 0 ? importersNanos : stableNanos;
     }
 
     private @Nullable Long earliestSyncedNanos(List<Integer> shardNumbers) {
@@ -284,55 +291,46 @@ final class SlotCoverage {
 
     /** Makes a shard the holder of these slots, and records them as transferred at their previous holders. */
     synchronized void transfer(BitSet slots, int toShard) {
-        states.values().forEach(state -> {
-            if (state.slots.intersects(slots)) {
+        for (ShardState state : states.values()) {
+            BitSet lost = (BitSet) state.slots.clone();
+            lost.and(slots);
+            if (!lost.isEmpty()) {
                 state.lastTransferOffset = Math.max(state.lastTransferOffset, state.appliedOffset);
                 PrimaryPolls polls = state.views.polls();
                 if (polls != null) {
-                    polls.slots().forget(slots);
+                    polls.slots().forget(slots); // their migration is over
                 }
             }
-            state.transferredSlots.or(state.slots);
-            BitSet keptSlots = (BitSet) state.slots.clone();
-            keptSlots.andNot(slots);
-            state.slots = keptSlots;
-            state.transferredSlots.andNot(keptSlots);
+            state.slots.andNot(lost);
+            state.transferredSlots.or(lost);
             state.snapshotSlots.andNot(slots);
-        });
-        BitSet newSlots = (BitSet) stateOf(toShard).slots.clone();
-        newSlots.or(slots);
-        stateOf(toShard).slots = newSlots;
-        stateOf(toShard).transferredSlots.andNot(newSlots);
+        }
+        stateOf(toShard).slots.or(slots);
+        stateOf(toShard).transferredSlots.andNot(slots);
         rebuildHolders();
     }
 
-    /** The offset that a shard's copy had applied when it last gave slots away; -1 if it never did. */
     synchronized long lastTransferOffset(int shardNumber) {
         return stateOf(shardNumber).lastTransferOffset;
     }
 
-    /** Whether a shard has held a slot, and has given it to another one since. */
     synchronized boolean hasTransferred(int shardNumber, int slot) {
         return stateOf(shardNumber).transferredSlots.get(slot);
     }
 
-    /**
-     * Records that the target has a shard's stream up to an offset, which may be {@link #UNKNOWN_OFFSET}.
-     *
-     * @param delaysExpiry whether the shard's copy extends expiry times by a grace period, as it does while it lags
-     */
-    synchronized void setAppliedOffset(int shardNumber, long offset, boolean delaysExpiry) {
+    /** Records that the target has a shard's stream up to an offset, which may be {@link #UNKNOWN_OFFSET}. */
+    synchronized void setAppliedOffset(int shardNumber, long offset, boolean mayHaveGrace) {
         ShardState state = states.get(shardNumber);
-        if (state != null && (state.appliedOffset != offset || state.delaysExpiry != delaysExpiry)) {
+        if (state != null && (state.appliedOffset != offset || state.mayHaveGrace != mayHaveGrace)) {
             state.appliedOffset = offset;
-            state.delaysExpiry = delaysExpiry;
+            state.mayHaveGrace = mayHaveGrace;
             notifyAll();
         }
     }
 
-    /** Whether the keys that a shard's copy has written may still have extended expiry times. */
-    synchronized boolean delaysExpiry(int shardNumber) {
-        return stateOf(shardNumber).delaysExpiry;
+    /** Whether the keys that a shard's copy has written may still have grace in their expiry times. */
+    synchronized boolean mayHaveGrace(int shardNumber) {
+        return stateOf(shardNumber).mayHaveGrace;
     }
 
     /** Waits until the copies of these shards have reached these offsets; false on timeout. */
@@ -350,7 +348,7 @@ final class SlotCoverage {
     }
 
     /**
-     * As {@link #await(Map, LongSupplier, long)}, for a shard's copy that is blocked until then.
+     * As {@link #await(Map, LongSupplier, long)}, for a shard's copy. It counts as waiting, to detect deadlocks, until {@link #clearWait}.
      *
      * @throws SlotsMovedException if one of the awaited copies waits for this one
      */
@@ -358,7 +356,7 @@ final class SlotCoverage {
             throws InterruptedException {
         ShardState state = stateOf(shardNumber);
         state.awaitedOffsets = offsets;
-        if (!haveReached(offsets) && isAwaited(shardNumber, shardNumber, states.size())) {
+        if (!haveReached(offsets) && isAwaited(shardNumber, /* waiter= */ shardNumber, states.size())) {
             throw new SlotsMovedException(Message.of("sync.slots.moved-back"));
         }
         return await(offsets, nanoClock, timeoutNanos);

@@ -20,12 +20,14 @@ import org.jspecify.annotations.Nullable;
 /** Keeps the keys of atomically migrated slots in the target, although their former shard deletes them. Confined to one thread. */
 final class SlotExports {
 
-    /* Valkey marks nothing in the exporting shard's stream, and replicates its cleanup as one DEL or UNLINK per key. Such a command is an
-     * ordinary deletion if the shard still owned the slot after the command had run, or if another write to the slot follows.
+    /* After an atomic migration, the exporting shard deletes the moved keys (the cleanup). Valkey replicates that as one DEL or UNLINK
+     * per key, without a marker. Such a command is an ordinary deletion if the shard still owned the slot after the command had run, or
+     * if another write to the slot follows.
      *
-     * The remaining deletions are the last ordinary ones, followed by the cleanup. The new owner's stream separates them: a key that it
-     * has imported and not deleted existed at the handoff, so the cleanup has begun by that key. If only a sample of the imported keys is
-     * known, the keys before the first match become suspect. They are few, since import and cleanup go through the slots in order. */
+     * The remaining (trailing) deletions are the last ordinary ones, followed by the cleanup. The new owner's stream separates them: a
+     * key that it has imported and not deleted existed at the handoff, so the cleanup has begun by that key. If only a sample of the
+     * imported keys is known, the keys before the first match become suspect. They are few, since import and cleanup go through the
+     * slots in order. */
 
     private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(30);
     private static final long POLL_MILLIS = 10;
@@ -40,7 +42,7 @@ final class SlotExports {
 
     private @Nullable Ownership ownership;
 
-    /** The shard's slots at one time, and what has been found out since about those that it has given away. */
+    /** A view of the shard's slots, and what has been found out since about those that it has given away. */
     private static final class Ownership {
         final SlotView view;
         final long offset;
@@ -79,13 +81,13 @@ final class SlotExports {
         this.callbacks = callbacks;
     }
 
-    /** Whether a unit of a Valkey shard deletes a key that may only have moved. Units must come in stream order. */
-    boolean shouldSkip(ReplicationUnit unit) throws RetryLaterException, InterruptedException, IOException {
+    /** Whether to skip a Valkey shard's unit, because it deletes a key that may only have moved. Units must come in stream order. */
+    boolean decideSkip(ReplicationUnit unit) throws RetryLaterException, InterruptedException, IOException {
         if (!TrailingDeletes.isSingleDelete(unit)) {
             return false;
         }
         int slot = unit.command(0).slot(1);
-        // MovedKeyFilter has held the unit back until a poll had passed it.
+        // Only a leaving slot has a cleanup. The polls can tell, since the unit has waited for one after its offset.
         if (coverage.holder(slot) != session.shardNumber()
                 || session.source().polls().slots().migrationAt(slot, unit.endOffset()) == null) {
             return false;
@@ -94,25 +96,26 @@ final class SlotExports {
         if (current.view.owned().get(slot)) {
             return false;
         }
-        ImportedKeys imported = findImport(current, slot);
+        ImportedKeys imported = resolveImport(current, slot);
         if (current.nonAtomicSlots.get(slot) || !trailingDeletes(current, unit).contains(slot, unit.endOffset())) {
             return false;
         }
         if (imported == null) {
-            return true;
+            return true; // the slot is among the kept ones
         }
         DatabaseKey key = DatabaseKey.of(unit.database(0), unit.command(0).bytes(1));
-        if (imported.contains(key)) {
+        if (imported.contains(key)) { // the cleanup has begun
             current.keptSlots.or(imported.slots());
             return true;
         }
-        if (!imported.isComplete()) {
-            suspectKeys.addSourceKey(key);
+        if (imported.isComplete()) {
+            return false; // an ordinary deletion before the handoff
         }
-        return !imported.isComplete();
+        suspectKeys.addSourceKey(key);
+        return true;
     }
 
-    /** Waits for the shard's primary, since a new session would not know which keys have grace. */
+    /** Retries until the shard's primary answers. Failing would end the session, and the next would not know which keys have grace. */
     private Ownership awaitOwnership(ReplicationUnit unit) throws RetryLaterException, InterruptedException {
         while (true) {
             try {
@@ -142,7 +145,7 @@ final class SlotExports {
         int slot = slots.nextSetBit(0);
         if (slot >= 0 && coverage.completedImportOf(slot) == null) {
             Ownership current = ownershipAfter(marker);
-            if (findImport(current, slot) == null && !current.keptSlots.get(slot)) {
+            if (resolveImport(current, slot) == null && !current.keptSlots.get(slot)) {
                 throw new SlotsMovedException(Message.of("sync.slots.import-missing", slot));
             }
         }
@@ -161,6 +164,7 @@ final class SlotExports {
         return callbacks.isSuspended() ? views.lastKnown() : views.read(nodes);
     }
 
+    /** Reads the stream ahead from this unit to the offset of the view, once for each view. */
     private TrailingDeletes trailingDeletes(Ownership current, ReplicationUnit first)
             throws RetryLaterException, InterruptedException, IOException {
         if (current.trailingDeletes != null) {
@@ -187,8 +191,11 @@ final class SlotExports {
         return deletes;
     }
 
-    /** Returns the import of a slot that has left. If there is none, the slot is among the kept or the non-atomic slots afterwards. */
-    private @Nullable ImportedKeys findImport(Ownership current, int slot)
+    /**
+     * Finds the atomic import of a slot that has left, in its new owner's stream. If there is none, it returns null, and the slot is
+     * afterwards among the {@code keptSlots} or the {@code nonAtomicSlots}.
+     */
+    private @Nullable ImportedKeys resolveImport(Ownership current, int slot)
             throws RetryLaterException, InterruptedException {
         if (current.keptSlots.get(slot) || current.nonAtomicSlots.get(slot)) {
             return null;
@@ -204,12 +211,14 @@ final class SlotExports {
         for (int other : coverage.shardNames().keySet()) {
             BitSet theirSlots =
                     current.view.others().getOrDefault(coverage.views(other).primaryId(), new BitSet());
-            if (other == session.shardNumber() || !(theirSlots.isEmpty() || theirSlots.get(slot))) {
+            boolean mayBeOwner = theirSlots.isEmpty() || theirSlots.get(slot); // empty if its node ID is not known
+            if (other == session.shardNumber() || !mayBeOwner) {
                 continue;
             }
             ImportLog log = coverage.importLog(other);
             SourceNodes.SlotsAtPosition sample = viewOf(other);
             if (sample.slots().ownsOrImports(slot) && readUpTo(log, sample.position())) {
+                // The owner's log is up to date now, so its slots without an import have migrated key by key.
                 slotsOfOwner.stream()
                         .filter(each -> log.completedImportOf(each) == null)
                         .forEach(current.nonAtomicSlots::set);
@@ -220,10 +229,11 @@ final class SlotExports {
         return null;
     }
 
-    /** Returns false if the shard has no stream yet. */
+    /** Advances another shard's log to a position, waiting for its stream. Returns false if that shard still awaits its snapshot. */
     private boolean readUpTo(ImportLog log, Position end) throws RetryLaterException, InterruptedException {
         long progressNanos = session.parts().nowNanos();
-        for (long offset = log.offset(); !log.readAhead(end); awaitStream(progressNanos)) {
+        long offset = log.offset();
+        while (!log.readAhead(end)) {
             if (offset != log.offset()) {
                 offset = log.offset();
                 progressNanos = session.parts().nowNanos();
@@ -231,6 +241,7 @@ final class SlotExports {
             if (log.awaitsSnapshot()) {
                 return false;
             }
+            awaitStream(progressNanos);
         }
         return true;
     }
@@ -238,7 +249,7 @@ final class SlotExports {
     private void awaitStream(long sinceNanos) throws RetryLaterException, InterruptedException {
         callbacks.onWaiting();
         boolean hasTimedOut = session.parts().nowNanos() - sinceNanos > TIMEOUT_NANOS;
-        // A new full copy would discard the records of a standby whose source is lost.
+        // If the source is silent, only retry: a new full copy would discard the records that a promotion needs.
         if (hasTimedOut && session.source().timeline().silenceMillis() > PrimaryTimeline.OVERDUE_MILLIS) {
             throw new RetryLaterException(Message.of("sync.slots.migration-end-missing"));
         }

@@ -14,12 +14,9 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Keeps the writes to a migrating slot in order while a Redis Cluster is copied. Each source shard's replication stream is applied by its
- * own thread. When a key moves from shard A to shard B, A's stream deletes it and B's stream restores it. If B's thread ran ahead, A's
- * deletion would remove the key from the target. So B's gate blocks B's units on that slot until A's earlier commands have been applied.
- * Confined to one thread.
- *
- * <p>The holder lags behind the owner: B becomes the holder only when the migration is complete and A's commands have been applied.
+ * Keeps the writes to a migrating slot in order. When a key moves from shard A to shard B, A's stream deletes it and B's stream restores
+ * it. If B's copy ran ahead, A's deletion would remove the key from the target. So B's gate blocks B's units on that slot until A's earlier
+ * commands have been applied. Only once the migration is complete does B become the slot's holder. Confined to one thread.
  */
 final class SlotGate {
 
@@ -44,10 +41,7 @@ final class SlotGate {
         this.takeover = takeover;
     }
 
-    /**
-     * Whether a unit can bypass the gate: it has no flush, and each of its keys is in a slot that this shard holds or that this process
-     * does not copy.
-     */
+    /** Whether a unit can bypass the gate: it has no flush, and this shard holds the slots of all its keys that this process copies. */
     boolean usesOnlyOwnSlots(ReplicationUnit unit) {
         for (int i = 0; i < unit.commandCount(); i++) {
             ReplicatedCommand command = ReplicatedCommand.of(unit.command(i));
@@ -115,11 +109,10 @@ final class SlotGate {
                 throw new SlotsMovedException(Message.of("sync.slots.deletes-lost"));
             }
         }
-        // For the slots that other shards hold, wait until their threads have applied their streams up to their
-        // primaries' current offsets.
+        // Wait until the other holders' copies have applied their streams up to their primaries' current offsets.
         slots.removeIf(slot -> coverage.holder(slot) == shardNumber);
         takeover.awaitOrder(slots, unit.endOffset());
-        return session.source().isSuspended() || !isStaleRestore(unit);
+        return session.source().isSuspended() || !isStaleRestore(unit); // a drain cannot ask the holder
     }
 
     private SlotView ownView() throws RetryLaterException, InterruptedException {

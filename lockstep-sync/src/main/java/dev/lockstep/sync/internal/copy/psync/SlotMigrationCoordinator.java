@@ -46,8 +46,8 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
     private @Nullable CatchUp catchUp;
     private @Nullable AtomicMigrationFilter filter;
 
-    /** When no end of the stream was last known to be missing. */
-    private long lastCompleteNanos;
+    /** When the received stream last lacked nothing. A dissolved shard's last bytes get a timeout from then on. */
+    private long streamCompleteNanos;
 
     SlotMigrationCoordinator(
             CopySession session,
@@ -62,7 +62,7 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
         this.isStopped = isStopped;
         this.nodes = nodes;
         this.suspectKeys = suspectKeys;
-        this.lastCompleteNanos = session.parts().nowNanos();
+        this.streamCompleteNanos = session.parts().nowNanos();
         this.takeover = new SlotTakeover(session.shardNumber(), coverage, nodes, session.parts()::nowNanos, this);
         this.slotGate = new SlotGate(session, coverage, nodes, takeover);
     }
@@ -75,7 +75,7 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
         return takeover;
     }
 
-    /** Creates the filter for the stream from the record's offset on. */
+    /** Creates the filter for the stream from the record's offset on. Call it after {@link #setGeneration}. */
     AtomicMigrationFilter newFilter() {
         Generation current = Objects.requireNonNull(generation);
         filter = new AtomicMigrationFilter(
@@ -100,33 +100,33 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
     }
 
     /**
-     * As {@link SlotTakeover#reconcile}.
+     * Takes over the slots that have arrived without a command. Returns whether the shard holds exactly its own slots, and imports none.
      *
      * @throws SlotsMovedException if the shard has dissolved before its whole stream arrived
      */
     boolean reconcile() throws RetryLaterException, InterruptedException {
-        Objects.requireNonNull(filter).checkVersion();
+        Objects.requireNonNull(filter).refreshSourceVersion();
         boolean isSettled = takeover.reconcile(Objects.requireNonNull(applier).enqueuedOffset());
         long nowNanos = session.parts().nowNanos();
-        if (withFinalMarker(receivedOffset())
-                        >= coverage.views(session.shardNumber()).finalOffset()
+        if (withFinalMarker(receivedOffset()) >= finalOffset()
                 || session.slots().get().isEmpty()) {
-            lastCompleteNanos = nowNanos;
-        } else if (nowNanos - lastCompleteNanos > FINAL_BYTES_TIMEOUT_NANOS) {
+            streamCompleteNanos = nowNanos;
+        } else if (nowNanos - streamCompleteNanos > FINAL_BYTES_TIMEOUT_NANOS) {
             throw new SlotsMovedException(
                     Message.of("sync.slots.last-slot-left", coverage.shardName(session.shardNumber())));
         }
         return isSettled;
     }
 
-    /** The replicas of a dissolving Redis shard may disconnect just before its last marker, which changes no data. */
+    /** Counts the last marker of a dissolved shard as received. It changes no data, and Redis may disconnect its replicas before it. */
     private long withFinalMarker(long offset) throws RetryLaterException {
         int markerBytes = filter == null ? 0 : filter.successMarkerBytes();
-        return markerBytes > 0
-                        && offset + markerBytes
-                                == coverage.views(session.shardNumber()).finalOffset()
-                ? offset + markerBytes
-                : offset;
+        return markerBytes > 0 && offset + markerBytes == finalOffset() ? offset + markerBytes : offset;
+    }
+
+    /** Where the shard's stream ends; -1 unless the shard has dissolved. */
+    private long finalOffset() throws RetryLaterException {
+        return coverage.views(session.shardNumber()).finalOffset();
     }
 
     boolean coversSlot(int slot) {
@@ -144,9 +144,10 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
         return !coversSlot(slot) && !session.source().polls().slots().isStaying(slot);
     }
 
+    /** Opens the shard's spool to the other shards' copies. A new shard's spool stays closed to them until {@link #prepareNewShard}. */
     void setGeneration(Generation generation) throws IOException, InterruptedException {
         this.generation = generation;
-        IncomingKeys.Start start = resumePoint(null);
+        IncomingKeys.Start start = resumePoint(/* withSnapshot= */ null);
         coverage.importLog(session.shardNumber()).open(generation, recordWriter.record(), start.database());
         boolean isNewShard = recordWriter.phase() == ShardRecord.Phase.COPY
                 && session.slots().get().isEmpty();
@@ -155,7 +156,7 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
 
     /** Lets the other shards' copies read this shard's spool from the offset in its record. */
     void publishResumePoint() throws IOException, InterruptedException {
-        coverage.setResumePoint(session.shardNumber(), resumePoint(null));
+        coverage.setResumePoint(session.shardNumber(), resumePoint(/* withSnapshot= */ null));
     }
 
     private IncomingKeys.Start resumePoint(@Nullable SnapshotFile withSnapshot)
@@ -182,7 +183,7 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
         Generation current = Objects.requireNonNull(generation);
         SlotView view = takeover.readOwnView();
         ImportLog imports = takeover.readImportsSinceSnapshot(current);
-        // The snapshot lacks the keys that have moved since, and the target has them from their former shard.
+        // Keys that MIGRATE has brought since the snapshot are in the target already, so their slots are not swept.
         BitSet replaced = (BitSet) view.owned().clone();
         imports.restoredSlots().stream()
                 .filter(slot -> coverage.holder(slot) != SlotCoverage.NO_HOLDER)
@@ -198,12 +199,12 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
         return new SnapshotSlots(view.ownedOrImporting(), replaced);
     }
 
-    /** As {@link SlotCoverage#setSynced}. */
+    /** Tells the other copies up to when the target has this stream's writes, and whether a drain has applied all that it can. */
     void publishSynced(@Nullable Long streamNanos, boolean hasEnded) {
         coverage.setSynced(session.shardNumber(), streamNanos, hasEnded);
     }
 
-    /** As {@link SlotCoverage#syncedNanosOfSlots}. */
+    /** Lowers the time up to which the target has this stream's writes, if leaving slots have writes in other streams; null if unknown. */
     @Nullable
     Long syncedNanosOfSlots(long streamNanos) {
         return coverage.syncedNanosOfSlots(session.shardNumber(), streamNanos);
@@ -219,7 +220,7 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
     public void onWaiting() throws RetryLaterException, InterruptedException {
         checkHealth();
         if (applier != null) {
-            // The awaited shard may need the right to exceed the shared memory limit for a large command.
+            // The awaited shard may need to exceed the memory for large commands, which only one may do at a time.
             applier.releaseOverLimit();
         }
     }
@@ -253,7 +254,7 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
 
     @Override
     public void applyQueued() throws RetryLaterException, InterruptedException {
-        Objects.requireNonNull(applier).drain();
+        Objects.requireNonNull(applier).applyQueued();
         checkHealth();
     }
 

@@ -22,14 +22,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes over the slots that migrate to one source shard while a Redis Cluster is copied. Each shard's replication stream is applied by its
- * own thread (the shard's copy). The old shard's commands on a slot must be applied first, or an old deletion could remove a new value.
- * Confined to one thread.
+ * Makes one source shard the holder of the slots that migrate to it, and checks its slots around a full copy. The old shard's commands on a
+ * slot must be applied first, or an old deletion could remove a new value. Confined to one thread.
  *
  * <p>A takeover has three steps:
  *
  * <ol>
- *   <li>Read the <em>views</em>: the slots that this shard's and the holders' primaries report, and the holders' offsets.
+ *   <li>Read the views of this shard's and the holders' primaries, and the holders' offsets.
  *   <li>Wait until the holders' copies have applied those offsets.
  *   <li>Become the holder of each slot whose migration both sides report as complete ({@code TAKE_OVER}).
  * </ol>
@@ -56,13 +55,13 @@ final class SlotTakeover {
         /** Applies the shard's queued units. It precedes each wait, since the awaited copy may need them. */
         void applyQueued() throws RetryLaterException, InterruptedException;
 
-        /** Whether a promotion has stopped the reception, so that the spools do not grow. */
+        /** Whether this is a drain, in which the source cannot be asked, and the spools do not grow. */
         boolean isSuspended();
 
         /** The offset up to which the shard's stream has been received. */
         long receivedOffset();
 
-        /** Whether the copy extends expiry times by a grace period, as it does while it lags. */
+        /** Whether the copy adds grace to expiry times now. */
         boolean delaysExpiry();
 
         /**
@@ -94,7 +93,7 @@ final class SlotTakeover {
     /** The result of the last {@link #readOwnView}. */
     private SourceNodes.@Nullable SlotsAtPosition latestOwnView;
 
-    /** An earlier one, whose offset the stream had not reached at the last {@link #reconcile}. */
+    /** A view whose offset the stream has yet to reach. On a busy shard the latest view is always ahead, so reconciling awaits this one. */
     private SourceNodes.@Nullable SlotsAtPosition pendingOwnView;
 
     SlotTakeover(
@@ -170,7 +169,8 @@ final class SlotTakeover {
                 Thread.sleep(GOSSIP_MILLIS); // the former owner learns of the change by gossip
             }
         }
-        // The shard may have held the slots already: after a retry, or because they went away and back unseen.
+        // The copy must have followed this very handoff, from the import's source. If the shard held the slots already,
+        // that may have happened before a retry, or they may have gone away and come back unseen.
         boolean isFollowed = slots.stream()
                 .mapToObj(coverage.handoffs()::get)
                 .allMatch(handoff -> handoff != null
@@ -187,7 +187,7 @@ final class SlotTakeover {
         // The unit ends after its start offset.
         MovedSlotDecision.Views views = drainOrder.awaitHolders(slots, offset + 1);
         if (slots.stream().anyMatch(slot -> MovedSlotDecision.of(views, slot) != MovedSlotDecision.TAKE_OVER)) {
-            throw ShardViews.notRecorded();
+            throw ShardViews.orderNotRecorded();
         }
         latestOwnView = coverage.views(shardNumber).lastKnown();
         takeOverMigrated(views, slots::contains);
@@ -218,9 +218,7 @@ final class SlotTakeover {
         return Objects.requireNonNull(latestOwnView).position();
     }
 
-    /**
-     * Reads the views of this shard's primary, and of the holders of {@code moreSlots} and of the slots that this shard owns or imports.
-     */
+    /** Reads this shard's view, and those of the holders of {@code moreSlots} and of the slots that this shard owns or imports. */
     private MovedSlotDecision.Views readViews(Set<Integer> moreSlots) throws RetryLaterException, InterruptedException {
         callbacks.checkHealth();
         SlotView ownView = readOwnView();
@@ -278,7 +276,7 @@ final class SlotTakeover {
     }
 
     /**
-     * Assigns the completely migrated slots to the shard.
+     * Makes the shard the holder of the completely migrated slots, and notes all slots whose order is known in {@code admittedSlots}.
      *
      * @param isReached the slots whose arrival the stream has reached. The others must wait if they may come by an atomic import
      */
@@ -301,7 +299,7 @@ final class SlotTakeover {
                             former == null ? "" : former.slots().id();
                     long offset = ownPosition().offset();
                     coverage.handoffs().put(slot, new SlotCoverage.Handoff(formerPrimaryId, offset));
-                    mayHaveGrace |= holder != SlotCoverage.NO_HOLDER && coverage.delaysExpiry(holder);
+                    mayHaveGrace |= holder != SlotCoverage.NO_HOLDER && coverage.mayHaveGrace(holder);
                 }
             }
         }
@@ -309,8 +307,7 @@ final class SlotTakeover {
         if (!gained.isEmpty()) {
             callbacks.onSlotsGained(gained, mayHaveGrace);
             coverage.transfer(gained, shardNumber);
-            // The gained keys may have grace, but this copy is writing true times. Reconnect, so that it catches up
-            // again and removes the grace.
+            // This copy is writing true times. Only a new session catches up again, and removes the gained keys' grace.
             if (mayHaveGrace && !callbacks.delaysExpiry()) {
                 throw new RetryLaterException(Message.of("sync.slots.from-lagging-shard"));
             }
@@ -320,6 +317,7 @@ final class SlotTakeover {
     /**
      * Takes over the slots that moved to the shard, even without a command on them, if the former holders' copies have caught up.
      *
+     * @param streamOffset up to where the shard's stream has been read
      * @return whether the stream covers exactly the slots that the shard owns, and none is importing; false if a primary does not answer
      */
     boolean reconcile(long streamOffset) throws RetryLaterException, InterruptedException {
@@ -343,6 +341,7 @@ final class SlotTakeover {
         SourceNodes.SlotsAtPosition awaited =
                 pendingOwnView == null || latest.position().offset() <= streamOffset ? latest : pendingOwnView;
         boolean isReached = awaited.position().offset() <= streamOffset;
+        // A slot has arrived in the stream if the shard owned it in a view whose offset the stream has reached.
         BitSet reached = isReached ? awaited.slots().owned() : new BitSet();
         pendingOwnView = isReached ? latest : awaited;
         if (coverage.await(views.offsets(), nanoClock, POLL_NANOS)) {
@@ -352,7 +351,6 @@ final class SlotTakeover {
                 && coverage.slots(shardNumber).equals(views.ownView().owned());
     }
 
-    /** Whether it is time to {@link #reconcile} again. */
     boolean isReconcileDue(long intervalNanos) {
         return nanoClock.getAsLong() - lastReconcileNanos >= intervalNanos;
     }
@@ -416,7 +414,7 @@ final class SlotTakeover {
      * @throws SlotsMovedException if it owns other slots than its stream covers
      */
     void checkSlotsStable() throws RetryLaterException, InterruptedException {
-        reconcile(readViews(Set.of()), Long.MAX_VALUE);
+        reconcile(readViews(Set.of()), Long.MAX_VALUE); // the snapshot will be past every arrival
         SlotView ownView = readOwnView();
         if (!ownView.isStable() || nodes.isImportingAtomically(coverage.shardName(shardNumber))) {
             throw new RetryLaterException(

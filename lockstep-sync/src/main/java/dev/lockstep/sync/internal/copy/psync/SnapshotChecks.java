@@ -22,8 +22,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks that a source shard's snapshot may replace the target's keys, before any of it is applied: the source has not lost writes,
- * the target can hold all values, and no two keys are mapped to one. Confined to one thread.
+ * Checks that a source shard's snapshot may replace the target's keys, before any of it is applied: no other client has written to the
+ * target, the source has not lost writes, the target can hold all values, and no two keys are mapped to one. Confined to one thread.
  */
 final class SnapshotChecks {
 
@@ -34,7 +34,7 @@ final class SnapshotChecks {
 
     private final CopySession session;
     private final CopyParts parts;
-    /** The snapshot to check, buffered on disk with the stream that follows it. Abandoning it makes the copy request a new one. */
+    /** Has the snapshot to check. Abandoning it makes the copy request a new one. */
     private final Generation generation;
 
     /** Keeps all shards from writing their initial snapshots until every shard has passed these checks. */
@@ -90,14 +90,14 @@ final class SnapshotChecks {
     private void checkLoss(@Nullable ShardRecord stored) throws RetryLaterException, InterruptedException {
         SourceLossGuard guard = session.lossGuard();
         boolean isFirstCopy = stored == null && !guard.wasLive() && !guard.hasRecordedLoss();
-
         parts.newForeignWrites(session.primaries()).check(guard);
+        // The same history has lost nothing. But if the user has accepted a loss, the detector must clear its record.
         boolean isSameHistory = stored != null
                 && stored.replicationId().equals(generation.origin().replicationId());
         if (isFirstCopy || (isSameHistory && !guard.isLossAccepted())) {
             return;
         }
-        // The primary is checked, which proves nothing about a snapshot with another replication ID.
+        // The detector checks the primary, which proves nothing about a snapshot with another replication ID.
         if (!session.reader().position().replicationId().equals(generation.replicationId())) {
             session.source().abandon(generation, "the replication ID has changed");
             throw new RetryLaterException(Message.of("sync.psync.snapshot-id"));

@@ -32,9 +32,10 @@ import org.jspecify.annotations.Nullable;
 final class SourceReader implements AutoCloseable {
     /* It reads at the primary, because a replica hides a key that has expired by its own clock before the primary deletes it.
      *
-     * One transaction reads the first key's value, its expiry time and the replication offset, so no write comes in between. INFO costs
-     * far more than a small DUMP, so the other keys share offsets that are read before them. Such a value is valid only if the stream does
-     * not use its key between that offset and the first key's. */
+     * A batch is read in one pipeline, from its last key to its first. For the first key, one transaction reads the replication offset
+     * (INFO), the value (DUMP) and the expiry time, so no write comes in between. INFO costs far more than a small DUMP, so each other
+     * key gets the offset of the last INFO before it. Such a value is valid only if the stream does not use its key between that offset
+     * and the first key's. */
 
     private static final long MAX_VALUE_BYTES = 64L << 20;
     private static final long BATCH_BYTES = 32L << 20;
@@ -85,37 +86,14 @@ final class SourceReader implements AutoCloseable {
         try {
             List<DatabaseKey> batch = keysFittingInMemory(node, keys);
             List<RespCommand> commands = new ArrayList<>();
-            int[] replyIndexes = new int[batch.size()];
-            int database = 0;
-            // Reading an expired key deletes it. That must be replicated before the key's offset, or it outdates the
-            // value.
-            for (DatabaseKey key : batch.subList(1, batch.size())) {
-                database = select(key.database(), database, commands);
-                commands.add(node.expiryQuery().commandFor(key.bytes()));
-            }
-            for (int i = batch.size() - 1; i >= 0; i--) {
-                DatabaseKey key = batch.get(i);
-                database = select(key.database(), database, commands);
-                if (i == 0) {
-                    // Likewise. Inside the transaction, the deletion would be replicated after the offset that INFO
-                    // reports.
-                    commands.add(node.expiryQuery().commandFor(key.bytes()));
-                    commands.add(RespCommand.MULTI);
-                }
-                if (readsOffset(i, batch.size())) {
-                    commands.add(RespCommand.INFO_REPLICATION);
-                }
-                replyIndexes[i] = commands.size();
-                commands.add(RespCommand.dump(key.bytes()));
-                commands.addAll(node.expiryQuery().commandsFor(key.bytes()));
-            }
+            int[] dumpIndexes = addReads(batch, node.expiryQuery(), commands);
             int execIndex = commands.size();
             commands.add(RespCommand.EXEC);
-            select(0, database, commands);
+            select(0, batch.getFirst().database(), commands);
             List<Reply> replies = new ArrayList<>(node.callAll(commands));
-            // The transaction's results take the places of its QUEUED replies.
+            // The transaction's results take the places of its QUEUED replies, which begin with that to INFO.
             Collections.copy(
-                    replies.subList(replyIndexes[0] - 1, execIndex),
+                    replies.subList(dumpIndexes[0] - 1, execIndex),
                     replies.get(execIndex).elements());
             for (Reply each : replies) {
                 node.requireSuccess(each, RespCommand.of("DUMP"));
@@ -123,11 +101,11 @@ final class SourceReader implements AutoCloseable {
             List<Value> values = new ArrayList<>();
             Position position = null;
             for (int i = batch.size() - 1; i >= 0; i--) {
-                if (position == null || readsOffset(i, batch.size())) {
-                    position = positionIn(replies.get(replyIndexes[i] - 1));
+                if (position == null || followsInfo(i, batch.size())) {
+                    position = positionIn(replies.get(dumpIndexes[i] - 1));
                 }
                 values.add(parseValue(
-                        batch.get(i), replies.subList(replyIndexes[i], execIndex), node.expiryQuery(), position));
+                        batch.get(i), replies.subList(dumpIndexes[i], execIndex), node.expiryQuery(), position));
             }
             done = true;
             return values;
@@ -141,6 +119,33 @@ final class SourceReader implements AutoCloseable {
         }
     }
 
+    /** Adds the pipeline up to its EXEC. Returns for each key the index of its DUMP among the commands. */
+    private static int[] addReads(List<DatabaseKey> batch, ExpiryQuery expiryQuery, List<RespCommand> commands) {
+        int[] dumpIndexes = new int[batch.size()];
+        int database = 0;
+        // Reading an expired key deletes it, which would outdate the value. So touch each key before any INFO.
+        for (DatabaseKey key : batch.subList(1, batch.size())) {
+            database = select(key.database(), database, commands);
+            commands.add(expiryQuery.commandFor(key.bytes()));
+        }
+        for (int i = batch.size() - 1; i >= 0; i--) {
+            DatabaseKey key = batch.get(i);
+            database = select(key.database(), database, commands);
+            if (i == 0) {
+                // Touch it too. Inside the transaction, its deletion would be replicated after the offset.
+                commands.add(expiryQuery.commandFor(key.bytes()));
+                commands.add(RespCommand.MULTI);
+            }
+            if (followsInfo(i, batch.size())) {
+                commands.add(RespCommand.INFO_REPLICATION);
+            }
+            dumpIndexes[i] = commands.size();
+            commands.add(RespCommand.dump(key.bytes()));
+            commands.addAll(expiryQuery.commandsFor(key.bytes()));
+        }
+        return dumpIndexes;
+    }
+
     /** Adds a SELECT if one is needed, and returns the database. */
     private static int select(int database, int selected, List<RespCommand> commands) {
         if (database != selected) {
@@ -149,7 +154,7 @@ final class SourceReader implements AutoCloseable {
         return database;
     }
 
-    private static boolean readsOffset(int keyIndex, int keyCount) {
+    private static boolean followsInfo(int keyIndex, int keyCount) {
         return keyIndex % KEYS_PER_OFFSET == 0 || keyIndex == keyCount - 1;
     }
 
@@ -164,10 +169,7 @@ final class SourceReader implements AutoCloseable {
         return KeyConflicts.find(nodes.connectionTo(shard), selection);
     }
 
-    /**
-     * Returns for each hash whether all of its given fields are missing now, as they are if the key does not exist. An error reply, such as
-     * NOPERM, gives false.
-     */
+    /** Returns for each hash whether all its given fields are missing now, as they are without the key. An error reply gives false. */
     List<Boolean> areFieldsMissing(List<DatabaseKey> keys, List<Set<ByteBuffer>> fields)
             throws RetryLaterException, InterruptedException {
         List<RespCommand> commands = new ArrayList<>();
@@ -185,6 +187,7 @@ final class SourceReader implements AutoCloseable {
         if (keys.stream().anyMatch(key -> key.database() != 0)) {
             commands.add(RespCommand.select(0));
         }
+        // Each key has two replies: to its SELECT and to its HMGET.
         List<Reply> replies = callAll(commands);
         return IntStream.range(0, keys.size())
                 .mapToObj(i -> replies.get(2 * i) instanceof Reply.Status
@@ -193,7 +196,6 @@ final class SourceReader implements AutoCloseable {
                 .toList();
     }
 
-    /** The keys that fit into memory together. */
     private List<DatabaseKey> keysFittingInMemory(ServerConnection node, List<DatabaseKey> keys)
             throws ValueTooLargeException, RetryLaterException, InterruptedException {
         List<CompletableFuture<Reply>> sizes = new ArrayList<>();

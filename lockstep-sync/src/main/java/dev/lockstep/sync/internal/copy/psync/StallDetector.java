@@ -6,10 +6,8 @@ import java.util.concurrent.TimeUnit;
 
 /** Explains to the user why the copy of a shard does not become live. Confined to one thread. */
 final class StallDetector {
-    /* Before it is LIVE, a copy works off the stream's backlog (stage DELAYING), resets the expiry times that it extended meanwhile
-     * (RESTORING), and copies keys that may differ again (REPAIRING).
-     *
-     * A copy whose backlog shrinks is not stalled. The messages have no changing numbers, since each new text is logged. */
+    /* Before it is LIVE, a copy works off the stream's backlog (stage DELAYING), removes the grace (RESTORING), and repairs suspect keys
+     * (REPAIRING). A copy whose backlog shrinks is not stalled. The messages have no changing numbers, since each new text is logged. */
 
     private static final long CHECK_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(10);
     /** Stages that end by themselves are reported only after this time. */
@@ -35,14 +33,13 @@ final class StallDetector {
     private long lastCrossSlotNanos;
     private Message lastReason = Message.EMPTY;
 
-    /** @param nowNanos monotonic nanoseconds */
     StallDetector(long backlogBytes, long nowNanos) {
         this.lastBacklogBytes = backlogBytes;
         this.lastLiveNanos = nowNanos;
         this.lastCheckNanos = nowNanos;
     }
 
-    /** The reason as text for the user; empty if there is none. */
+    /** Diagnoses the copy once per check interval, and repeats the result in between. Returns the reason for the user; empty if none. */
     Message stallReason(State state, long nowNanos) {
         if (state.stage() == Stage.LIVE) {
             lastLiveNanos = nowNanos;
@@ -60,7 +57,8 @@ final class StallDetector {
 
     private Message diagnose(State state, long nowNanos) {
         LiveDecision.StreamStatus stream = state.stream();
-        if (state.stage() != Stage.DELAYING || (stream.repairsNeedGrace() && stream.isKeepingUp())) {
+        boolean waitsOnlyForRepairs = stream.repairsNeedGrace() && stream.isKeepingUp();
+        if (state.stage() != Stage.DELAYING || waitsOnlyForRepairs) {
             if (nowNanos - lastLiveNanos < SLOW_STAGE_NANOS) {
                 return Message.EMPTY;
             }
@@ -79,7 +77,7 @@ final class StallDetector {
                 && (stream.isKeepingUp() || stream.lagMillis() <= LiveDecision.maxLiveLagMillis(stream.latencies()))) {
             return Message.of("sync.lag.slots-migrating");
         }
-        if (stream.isKeepingUp()) {
+        if (stream.isKeepingUp()) { // all that arrives is applied, so the stream itself arrives late
             return Message.of("sync.lag.stream-behind");
         }
         if (state.backlogBytes() < lastBacklogBytes) {

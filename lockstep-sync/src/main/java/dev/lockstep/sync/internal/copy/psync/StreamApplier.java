@@ -46,7 +46,8 @@ import org.jspecify.annotations.Nullable;
  * <p>This class only marks suspect keys; they are copied again later.
  */
 final class StreamApplier {
-    /* Each batch of units is read, mapped to the target's key names, and added to the queues of its target slots, from which it is sent.
+    /* Each batch of units passes the filters for slot migrations, or the flush guard. Each unit is then mapped to the target's key
+     * names, planned, and added to the queues of its target slots, from which it is sent.
      *
      * A cross-slot command, such as RENAME, must find its keys as the source had them. So all earlier commands are applied to its slots
      * first. If one of its keys is suspect, the keys that it writes become suspect too. */
@@ -65,7 +66,7 @@ final class StreamApplier {
     /** Emulates a command whose keys are in several target slots, by one write per slot. */
     private final CrossSlotApplier crossSlots;
 
-    private final NonBlockingRewriter rewriter;
+    private final NonBlockingRewriter rewriter; // keeps large values from blocking the target, as by UNLINK for DEL
     private final ApplyQueue<TargetNode> queue;
     private final TargetNodes primaries;
     private final MemoryBudget memory;
@@ -82,10 +83,7 @@ final class StreamApplier {
     private final CatchUp catchUp;
     /** Stops a flush that ran on a source server which the application no longer uses after a failover. */
     private final FlushGuard flushGuard;
-    /**
-     * Orders the writes to a slot that moves between source shards: the previous owner's writes must be applied first. Null if the source
-     * is not a cluster.
-     */
+    /** Makes writes to an arriving slot wait for its holder's. This and the two filters are null if the source is not a cluster. */
     private final @Nullable SlotGate slotGate;
 
     private final @Nullable AtomicMigrationFilter migrationFilter;
@@ -110,7 +108,7 @@ final class StreamApplier {
     private long crossSlotNanos;
     private long enqueuedOffset;
 
-    /** Whether a promotion's drain has come to a unit whose order among the shards' streams only the source could tell. */
+    /** Whether a drain has come to a unit whose order among the shards' streams only the source could tell. The drain ends there. */
     private boolean isOrderUnknown;
 
     /** @param record the shard's stored progress, which gives the offset and database at which to begin */
@@ -134,7 +132,7 @@ final class StreamApplier {
                 session.primaries(), session.slots(), parts.selection(), parts.libraries()::onStreamChange);
         this.primaries = session.primaries();
         this.rewriter = new NonBlockingRewriter(
-                primaries, parts.selection(), parts.targetAccess(), parts.warnings(), sender::drainAll);
+                primaries, parts.selection(), parts.targetAccess(), parts.warnings(), sender::commitAll);
         rewriter.removeLeftovers(session.slots().get()::get);
         this.memory = parts.targetAccess().memory();
         this.stream = stream;
@@ -185,7 +183,7 @@ final class StreamApplier {
         return queue.appliedOffset();
     }
 
-    /** Whether every unit is applied that the spool held at the last {@link #applyAvailable}, unless it {@link #needsSource}. */
+    /** Whether all is applied that the spool held at the last {@link #applyAvailable}, up to any unit that {@link #needsSource}. */
     boolean hasAppliedAll() {
         return queue.isEmpty() && (isOrderUnknown || (unitReader.isExhausted() && !unitReader.holdsUnitBack()));
     }
@@ -238,7 +236,7 @@ final class StreamApplier {
         } else if (freeBytes > 0) {
             enqueueUntilOrderUnknown(unitReader.read(freeBytes, waitNanos));
         }
-        sender.sendAndReceive(freeBytes > 0 && !isOrderUnknown && !unitReader.isExhausted());
+        sender.sendAndReceive(/* mayReadMore= */ freeBytes > 0 && !isOrderUnknown && !unitReader.isExhausted());
         // Keep reserved only the memory that exceeds this shard's own budget.
         reservation.shrinkTo(Math.max(
                 2L * stream.extraBufferBytes(), queue.heapBytes() - memory.bytesPerShard(MemoryBudget.Use.QUEUE)));
@@ -247,10 +245,7 @@ final class StreamApplier {
         }
     }
 
-    /**
-     * Lets another shard exceed the memory budget for large commands, which only one shard may do at a time. Call it while this shard waits
-     * for the source or for another shard.
-     */
+    /** Gives up the right to exceed the memory for large commands, which only one shard has at a time. Call it while this shard waits. */
     void releaseOverLimit() {
         reservation.releaseOverLimit();
     }
@@ -271,13 +266,13 @@ final class StreamApplier {
     private void filterAndEnqueue(List<ReplicationUnit> batch)
             throws RetryLaterException, InterruptedException, IOException {
         if (migrationFilter == null) {
-            enqueueWithFlushGuard(batch);
+            enqueueWithFlushGuard(batch); // only a standalone source needs that guard
             return;
         }
         long startNanos = nanoClock.getAsLong();
         List<ReplicationUnit> filtered = new ArrayList<>(batch.size());
         for (ReplicationUnit unit : batch) {
-            if (AtomicMigrationFilter.isBarrier(unit)) {
+            if (AtomicMigrationFilter.completesImport(unit)) {
                 applyAndClear(filtered);
             }
             try {
@@ -293,7 +288,7 @@ final class StreamApplier {
             }
         }
         if (!filtered.isEmpty()) {
-            requireNotLate(startNanos);
+            throwIfWaitedTooLong(startNanos);
         }
         enqueueAll(filtered);
     }
@@ -301,11 +296,11 @@ final class StreamApplier {
     private void applyAndClear(List<ReplicationUnit> units) throws RetryLaterException, InterruptedException {
         enqueueAll(units);
         units.clear();
-        drain();
+        applyQueued();
     }
 
-    /** After a long wait, keys may expire in the target before their writes arrive, unless the planner is extending expiry times. */
-    private void requireNotLate(long waitStartNanos) throws RetryLaterException {
+    /** Ends the session after a long wait for another shard, so that the next one adds grace. Otherwise keys could expire too early. */
+    private void throwIfWaitedTooLong(long waitStartNanos) throws RetryLaterException {
         if (slotGate != null && !planner.delaysExpiry() && slotGate.hasWaitedLong(waitStartNanos)) {
             throw new RetryLaterException(Message.of("sync.slots.waited-too-long"));
         }
@@ -318,7 +313,7 @@ final class StreamApplier {
             if (flushGuard.appliesTo(batch.get(i))) {
                 enqueueAll(batch.subList(from, i));
                 from = i;
-                drain();
+                applyQueued();
                 flushGuard.check();
             }
         }
@@ -342,9 +337,9 @@ final class StreamApplier {
         sender.awaitSuspectKeysStored();
     }
 
-    /** Applies all that has been read. */
-    void drain() throws RetryLaterException, InterruptedException {
-        sender.drainAll();
+    /** Waits until the target has committed all that has been read. */
+    void applyQueued() throws RetryLaterException, InterruptedException {
+        sender.commitAll();
     }
 
     /** @param sourceUnit the same unit under the source's key names, which determine its source slots */
@@ -357,27 +352,15 @@ final class StreamApplier {
             databaseByOffset.put(unit.endOffset(), unit.databaseAfter());
         }
         ApplyPlan plan = plan(unit);
-        suspectKeys.noteUpstreamValues(unit, sourceUnit);
-        sharedChangeReporter.report(unit);
-        shardChangeReporter.report(unit);
-        // A checkpoint inside the unit shows that an earlier session applied it in steps (see StepOffsets).
-        if (queue.hasStepWithin(unit.startOffset(), unit.endOffset())) {
-            suspectKeys.onReplayedInSteps(unit);
-            sender.persistSuspectKeys();
-        }
-        // Redis before 7.0 replicates relative TTLs, which are exact only if it is known when they were sent.
-        if (planner.isSendTimeUnknown()) {
-            suspectKeys.addKeysWithRelativeExpiry(unit);
-        }
+        reportKeys(unit, sourceUnit);
         // The unit uses a migrating slot, so wait for the other source shard's earlier writes.
         if (slotGate != null && !slotGate.usesOnlyOwnSlots(sourceUnit) && !isAlreadyApplied(unit, plan)) {
             long startNanos = nanoClock.getAsLong();
             if (!slotGate.awaitAdmission(sourceUnit)) {
-                // The gate says to skip the unit. An entry without commands only advances the offset.
-                queue.add(unit.endOffset(), Map.of());
+                queue.add(unit.endOffset(), Map.of()); // skips the unit, and only advances the offset
                 return;
             }
-            requireNotLate(startNanos);
+            throwIfWaitedTooLong(startNanos);
         }
         if (plan.isSlotLocal()) {
             reportReplayed(unit.endOffset(), plan.commandsBySlot());
@@ -390,9 +373,26 @@ final class StreamApplier {
         }
     }
 
+    /** Reports the unit's keys as changed, and as suspect if its effect on them may not be exact. */
+    private void reportKeys(ReplicationUnit unit, ReplicationUnit sourceUnit)
+            throws RetryLaterException, InterruptedException {
+        suspectKeys.noteUpstreamValues(unit, sourceUnit);
+        sharedChangeReporter.report(unit);
+        shardChangeReporter.report(unit);
+        // A checkpoint inside the unit shows that an earlier session applied it in steps (see StepOffsets).
+        if (queue.hasStepWithin(unit.startOffset(), unit.endOffset())) {
+            suspectKeys.onReplayedInSteps(unit);
+            sender.persistSuspectKeys();
+        }
+        // Redis before 7.0 replicates relative TTLs, which are exact only if it is known when they were sent.
+        if (planner.isSendTimeUnknown()) {
+            suspectKeys.addKeysWithRelativeExpiry(unit);
+        }
+    }
+
     /**
-     * Adds the slots of the keys whose deletion was removed from the unit. They need its checkpoint: when the unit is replayed, the other
-     * shard's spool may no longer show that the keys have moved.
+     * Reports the moved keys whose deletion was filtered out of the unit, and adds their slots without commands. Those slots need the
+     * unit's checkpoint: if the unit is replayed, the other shard's spool may no longer show that the keys have moved.
      */
     private Map<Integer, List<TargetCommand>> withMovedKeys(
             Map<Integer, List<TargetCommand>> bySlot, ReplicationUnit unit) {
@@ -416,7 +416,7 @@ final class StreamApplier {
             return planner.plan(unit, this::onUnknownCommand);
         } catch (OperatorNeededException refusal) {
             sender.persistSuspectKeys();
-            drain();
+            applyQueued();
             throw refusal;
         }
     }
@@ -444,10 +444,7 @@ final class StreamApplier {
                 && plan.commandsBySlot().keySet().stream().allMatch(slot -> queue.hasApplied(slot, unit.endOffset()));
     }
 
-    /**
-     * Reports the commands that their slots applied in an earlier session. They are not sent again, so no reply will show whether they
-     * worked.
-     */
+    /** Reports the commands that their slots applied in an earlier session. They are not sent again, so no reply will confirm them. */
     private void reportReplayed(long offset, Map<Integer, List<TargetCommand>> bySlot) throws InterruptedException {
         if (!queue.mayHaveApplied(offset)) {
             return;
@@ -462,15 +459,14 @@ final class StreamApplier {
         }
     }
 
-    /**
-     * Applies a unit with cross-slot commands as a sequence of steps. A step is one cross-slot command, or a group of single-slot commands.
-     */
+    /** Applies a unit with cross-slot commands in steps. A step is one cross-slot command, or a group of single-slot commands. */
     private void enqueueSteps(ReplicationUnit unit, ApplyPlan plan) throws RetryLaterException, InterruptedException {
         StepOffsets steps = new StepOffsets();
         int stepsLeft = plan.steps().size();
         for (ApplyPlan.Step step : plan.steps()) {
             // Reserve MAX_PARTS_PER_STEP offsets for each step, just below the unit's end.
-            steps.offset = unit.endOffset() - (long) StepOffsets.MAX_PARTS_PER_STEP * stepsLeft-- - 1;
+            steps.offset = unit.endOffset() - (long) StepOffsets.MAX_PARTS_PER_STEP * stepsLeft - 1;
+            stepsLeft--;
             switch (step) {
                 case ApplyPlan.Step.SlotLocal local -> {
                     reportReplayed(++steps.offset, local.bySlot());
@@ -490,11 +486,11 @@ final class StreamApplier {
             throws RetryLaterException, InterruptedException {
         CommandEffect.KeyedCommand keyed = crossSlotStep.effect().keyedCommand();
         if (keyed == null) { // the command names no keys
-            sender.drainAll();
+            sender.commitAll();
             crossSlots.apply(crossSlotStep, steps);
             return;
         }
-        sender.drain(keyed.slots());
+        sender.commitSlots(keyed.slots());
         TargetCommand command = new TargetCommand(crossSlotStep.database(), keyed.args(), ExpectedReply.ANY);
         suspectKeys.propagate(command.database(), command.args());
         if (queue.mayHaveApplied(steps.offset)) {
@@ -533,7 +529,7 @@ final class StreamApplier {
         @Override
         public void commit(int slot, List<TargetCommand> commands) throws RetryLaterException, InterruptedException {
             enqueue(slot, commands);
-            sender.drain(Set.of(slot));
+            sender.commitSlots(Set.of(slot));
         }
 
         @Override
@@ -546,7 +542,7 @@ final class StreamApplier {
         }
     }
 
-    /** The database that is selected at an offset. Later calls must not pass a smaller offset. */
+    /** The database that is selected at an offset. It forgets the smaller offsets, so later calls must not pass one. */
     int databaseAt(long offset) {
         Map.Entry<Long, Integer> before = databaseByOffset.floorEntry(offset);
         databaseByOffset.headMap(before.getKey()).clear();

@@ -25,11 +25,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The main loop that keeps the target up to date with one source shard, once the shard's snapshot has been copied. Confined to one thread.
  *
- * <p>Each iteration applies a part of the replication stream, measures the lag, and stores the offset from which a restart can resume.
- *
- * <p>While the copy lags, the target could expire a key that the source has renewed. So {@code CatchUp} extends expiry times during a lag,
- * and restores them afterwards. Suspect keys are then repaired. After that the copy is live. The current step of this sequence is the
- * stage; the phase is a coarser form of it that is stored in the target.
+ * <p>{@link #run} assembles the collaborators. Each iteration of {@link #follow} then applies a part of the stream, measures the lag, takes
+ * a step towards being live, and stores the offset from which a restart can resume.
  */
 final class StreamFollower {
 
@@ -63,11 +60,9 @@ final class StreamFollower {
     private final TargetAccess targetAccess;
     private final CopyOptions options;
     private final Clocks clocks;
-    /** Stores the shard's progress record (phase and resume offset) in the target. */
     private final ShardRecordWriter recordWriter;
-
     private final Generation generation;
-    /** Coordinates with the other shards' copies when slots move between source shards. */
+    /** Coordinates with the other shards' copies when slots move. Null if the source is not a cluster. */
     private final @Nullable SlotMigrationCoordinator migrations;
 
     private final Owner owner;
@@ -75,10 +70,6 @@ final class StreamFollower {
     private final CopyMetadata metadata;
     private @Nullable Long writtenSyncedNanos;
 
-    /**
-     * @param generation the shard's snapshot and replication stream, buffered on disk
-     * @param migrations null if the source is not a cluster
-     */
     StreamFollower(
             CopySession session,
             ShardRecordWriter recordWriter,
@@ -113,13 +104,11 @@ final class StreamFollower {
                 record.offset(),
                 session.primaries().roundTripTime().scaleBatchSize(MAX_TRANSACTION_COMMANDS),
                 session.primaries()::nodeOf);
-        // The queue skips that slot's earlier commands.
+        // Each slot skips the units up to its checkpoint.
         session.store().readCheckpoints(record).forEach(queue::restoreCheckpoint);
         suspectKeys.setAppliedOffset(record.offset());
-        // In phase CATCH_UP, right after a full copy, all expiry times are still extended, so no key can have expired
-        // in the target.
-        suspectKeys.restore(
-                session.suspectKeyStore().read(options.selection), record.phase() != ShardRecord.Phase.CATCH_UP);
+        boolean keysCouldExpire = record.phase() != ShardRecord.Phase.CATCH_UP; // after a full copy all have grace
+        suspectKeys.restore(session.suspectKeyStore().retainSelected(options.selection), keysCouldExpire);
         session.reader().measureRoundTripTime();
         // Marks a key as suspect if it expired in the target before a write reached it.
         LateWriteDetector lateWrites = new LateWriteDetector(session, suspectKeys);
@@ -149,7 +138,7 @@ final class StreamFollower {
         }
         // A cut-over checks the phase after the stop, when a ping that is left unapplied must not count as lag.
         session.progress().setMaxLiveLag(Long.MAX_VALUE);
-        applier.drain();
+        applier.applyQueued();
         applier.awaitSuspectKeysStored();
     }
 
@@ -187,9 +176,9 @@ final class StreamFollower {
         ApplyDelayTracker applyDelay = new ApplyDelayTracker(generation.endOffset(), clocks::nowNanos);
         ApplyDelayTracker repairDelay = new ApplyDelayTracker(generation.endOffset(), clocks::nowNanos, MAX_REPAIR_LAG);
         while (!owner.isStopped()) {
-            // Once the copy is live, a source that loses its data must not empty the target.
+            // 1. Pass on the state that the last iteration has reached.
             if (catchUp.isLive() && !lossGuardArmed) {
-                session.armLossGuard();
+                session.armLossGuard(); // from now on, a source that loses its data must not empty the target
                 lossGuardArmed = true;
                 writeSyncedAt(Math.min(durable.offset(), suspectKeys.consistentOffset()));
             }
@@ -198,11 +187,13 @@ final class StreamFollower {
             reportPhase(catchUp, suspectKeys);
             lateWrites.onProgress(
                     timeline.lastSampleUpTo(applier.appliedOffset()), catchUp.stage() == LiveDecision.Stage.DELAYING);
-            // The scan would miss the keys of a slot that is being imported.
+            // A scan reads the expiry times that earlier sessions wrote. It would miss a slot that is being imported.
             if (slotsSettled && lateWrites.expiries().isScanPageDue()) {
-                applier.drain();
+                applier.applyQueued();
                 lateWrites.expiries().scanNextPage();
             }
+
+            // 2. Apply a batch of the stream, and take over the slots that have arrived.
             boolean isSuspended = session.source().isSuspended();
             applier.applyAvailable(catchUp.mayWaitForStream());
             boolean hasStreamEnded = isSuspended && applier.hasAppliedAll();
@@ -213,6 +204,8 @@ final class StreamFollower {
                     slotsSettled = migrations.reconcile();
                 }
             }
+
+            // 3. Measure the lag, and explain a stall.
             suspectKeys.setAppliedOffset(applier.appliedOffset());
             long lagMillis = session.progress()
                     .onStreamProgress(
@@ -238,28 +231,20 @@ final class StreamFollower {
                     new StallDetector.State(
                             catchUp.stage(), stream, backlogBytes, applier.crossSlotNanos(), applier.waitReason()),
                     clocks.nowNanos()));
+
+            // 4. Add or remove grace, and repair suspect keys. Since new ones may keep coming, prompt repairs suffice.
             catchUp.advance(applier, stream, hasStreamEnded);
-            // New keys may become suspect all the time. So prompt repairs are enough to go live.
-            boolean repairKeepsUp = false;
-            if (LiveDecision.mayRepair(catchUp.stage())) {
-                repair.advance(generation, /* mayRead= */ true, lagMillis);
-                repairKeepsUp = !repair.isDone()
-                        && repairDelay.isKeepingUp(
-                                suspectKeys.consistentOffset(),
-                                applier.appliedOffset(),
-                                2 * latencies.allowanceMillis());
-            } else if (LiveDecision.mayRepairWithGrace(catchUp.stage(), stream)) {
-                repair.advance(generation, /* mayRead= */ isKeepingUp, lagMillis);
-            } else {
-                repair.suspend();
-                if (!repair.isDone()) {
-                    catchUp.onRepairsPostponed(suspectKeys.size());
-                }
-            }
+            advanceRepair(repair, catchUp, stream, suspectKeys);
+            boolean repairKeepsUp = LiveDecision.mayRepair(catchUp.stage())
+                    && !repair.isDone()
+                    && repairDelay.isKeepingUp(
+                            suspectKeys.consistentOffset(), applier.appliedOffset(), 2 * latencies.allowanceMillis());
             if (LiveDecision.shouldGoLive(catchUp.stage(), repair.isDone(), repairKeepsUp)) {
                 catchUp.goLive();
                 owner.onCaughtUp();
             }
+
+            // 5. Store and publish how far the target's replicas have the stream, and whether a drain is complete.
             if (durable.poll(applier.appliedOffset(), clocks.nowNanos())) {
                 storeResumePoint(applier, durable.offset());
             }
@@ -274,7 +259,7 @@ final class StreamFollower {
             if (isDrained) {
                 writeSyncedAt(suspectKeys.consistentOffset()); // an idle source moves its offset only every 10 s
             }
-            // The spool may also end with a part of a command, which does not count.
+            // A backlog that does not need the source is only an incomplete last command, which does not count.
             owner.setDrained(
                     isDrained ? OptionalLong.of(applier.needsSource() ? backlogBytes : 0) : OptionalLong.empty());
         }
@@ -284,7 +269,25 @@ final class StreamFollower {
         }
     }
 
-    /** After a restart, the stored phase LIVE only describes the earlier process, so it is not reported until the stream arrives. */
+    private void advanceRepair(
+            KeyRepair repair, CatchUp catchUp, LiveDecision.StreamStatus stream, SuspectKeys suspectKeys)
+            throws RetryLaterException, InterruptedException {
+        if (LiveDecision.mayRepair(catchUp.stage())) {
+            repair.advance(generation, /* mayRead= */ true, stream.lagMillis());
+        } else if (LiveDecision.mayRepairWithGrace(catchUp.stage(), stream)) {
+            repair.advance(generation, /* mayRead= */ stream.isKeepingUp(), stream.lagMillis());
+        } else {
+            repair.suspend();
+            if (!repair.isDone()) {
+                catchUp.onRepairsPostponed(suspectKeys.size());
+            }
+        }
+    }
+
+    /**
+     * Shows the stored phase to the user. A stored LIVE may only describe an earlier process. So it is not shown until the stream arrives,
+     * and it is shown as BEHIND while this session is not live yet and has suspect keys.
+     */
     private void reportPhase(CatchUp catchUp, SuspectKeys suspectKeys) {
         ShardRecord.Phase phase = recordWriter.isLive() && !catchUp.isLive() && !suspectKeys.isEmpty()
                 ? ShardRecord.Phase.BEHIND

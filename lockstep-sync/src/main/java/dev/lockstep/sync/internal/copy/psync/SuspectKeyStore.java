@@ -34,14 +34,12 @@ final class SuspectKeyStore {
     private final ServerConnection connection;
     private final MetadataKeys metadataKeys;
     private final ReplicaWait replicaWait;
-
     private final byte[] prefix;
 
     SuspectKeyStore(TargetStore store, ReplicaWait replicaWait, int shardNumber) {
         this.connection = store.connection();
         this.metadataKeys = store.metadataKeys();
         this.replicaWait = replicaWait;
-
         this.prefix = ascii(shardNumber + " ");
     }
 
@@ -58,15 +56,15 @@ final class SuspectKeyStore {
         for (Reply each :
                 connection.call("SMEMBERS", metadataKeys.suspectKeysKey()).elements()) {
             byte[] text = each.bytes();
-            if (text != null && Arrays.mismatch(text, wanted) == wanted.length) {
+            if (text != null && Arrays.mismatch(text, wanted) == wanted.length) { // it starts with the prefix
                 keys.add(parse(text));
             }
         }
         return keys;
     }
 
-    /** Reads the stored keys that are still selected for the copy, and removes the other keys from the set. */
-    List<DatabaseKey> read(KeySelection selection) throws RetryLaterException, InterruptedException {
+    /** Removes the keys from the set that the copy no longer selects, and returns the others. */
+    List<DatabaseKey> retainSelected(KeySelection selection) throws RetryLaterException, InterruptedException {
         List<DatabaseKey> keys = read();
         remove(keys.stream().filter(key -> !selection.selectsUserKey(key)).toList());
         return keys.stream().filter(selection::selectsUserKey).toList();

@@ -69,7 +69,7 @@ final class SuspectKeys {
     private final Queue<Report> reports = new ConcurrentLinkedQueue<>();
     private final KeySelection selection;
 
-    /** The suspect keys that another copy has built in pieces in the source. */
+    /** The suspect keys whose large values another sync, which writes to this source, has built under a temporary name. */
     private final Set<DatabaseKey> upstreamValues = new HashSet<>();
     /** Whether keys could expire in the target before the reconnect, so that a replayed TTL renewal may have come too late. */
     private boolean renewalsMayHaveFailed;
@@ -103,7 +103,6 @@ final class SuspectKeys {
 
     /** The fields of an HPEXPIREAT, the only command whose reply says for each field whether it exists. */
     private static Set<ByteBuffer> fieldsOf(RespCommand args) {
-
         Set<ByteBuffer> names = new HashSet<>();
         for (int i = FieldExpiries.firstFieldIndex(args); i < args.argCount(); i++) {
             names.add(ByteBuffer.wrap(args.bytes(i)));
@@ -111,14 +110,14 @@ final class SuspectKeys {
         return names;
     }
 
-    /** Adds the keys that were {@link #reportMismatch reported}. */
+    /** Adds the keys that were {@link #reportMismatch reported}. A hash stays partly suspect only while all its reports name fields. */
     void addReported() {
         for (Report next = reports.poll(); next != null; next = reports.poll()) {
             DatabaseKey key = next.key();
             Set<ByteBuffer> before = fields.get(key);
-            boolean isWhole = next.fields() == null || (offsetBySuspectKey.containsKey(key) && before == null);
-            add(key);
-            if (!isWhole && offsetBySuspectKey.containsKey(key)) {
+            boolean isWhole = next.fields() == null || (contains(key) && before == null);
+            add(key); // makes the whole key suspect, if it is copied at all
+            if (!isWhole && contains(key)) {
                 Set<ByteBuffer> all = new HashSet<>(before == null ? Set.of() : before);
                 all.addAll(next.fields());
                 fields.put(key, all);
@@ -145,7 +144,6 @@ final class SuspectKeys {
      * @throws DivergenceException if there are too many suspect keys, so that a new full copy is needed
      */
     void add(DatabaseKey key) {
-
         fields.remove(key);
         if (selection.selectsUserKey(key) && offsetBySuspectKey.putIfAbsent(key, appliedOffset) == null) {
             unpersisted.add(key);
@@ -158,6 +156,7 @@ final class SuspectKeys {
         }
     }
 
+    /** Adds the keys that a command writes. A hash that is partly suspect stays so. */
     void addWritten(int database, RespCommand args) {
         ReplicatedCommand command = Objects.requireNonNull(ReplicatedCommand.of(args));
         for (DatabaseKey key : keysAt(command.writtenKeyIndexes(args), command, database, args)) {
@@ -176,10 +175,7 @@ final class SuspectKeys {
         return (int) Math.min(wanted, maxKeys() / 2) - offsetBySuspectKey.size();
     }
 
-    /**
-     * Handles a replayed command, which its slot applied before a reconnect, so that its reply may never have been checked. A command that
-     * renews an expiry time may have come after the key expired, so its keys become suspect.
-     */
+    /** Handles a replayed command, whose reply may be unchecked. A renewal may have come too late, so its keys become suspect. */
     void onReplayed(int database, RespCommand args) {
         ReplicatedCommand command = ReplicatedCommand.of(args);
         if (command != null && renewalsMayHaveFailed && RENEWALS.contains(command)) {
@@ -286,10 +282,7 @@ final class SuspectKeys {
         appliedOffset = offset;
     }
 
-    /**
-     * The offset up to which all keys are up to date: the offset at which the oldest suspect key became suspect, or else the applied
-     * offset.
-     */
+    /** The offset up to which all keys are up to date: where the oldest suspect key became suspect, or else the applied offset. */
     long consistentOffset() {
         return offsetBySuspectKey.isEmpty()
                 ? appliedOffset
@@ -302,14 +295,13 @@ final class SuspectKeys {
 
     /** The key equals the source's again. */
     void markRepaired(DatabaseKey key) {
-
         fields.remove(key);
         offsetBySuspectKey.remove(key);
         upstreamValues.remove(key);
     }
 
     /**
-     * Adds the suspect keys that the target has stored, and marks those that it lacks as unpersisted.
+     * Merges this set with the one stored in the target, at the start of a session. Keys that the stored set lacks become unpersisted.
      *
      * @param keysCouldExpire whether keys could expire in the target before this session
      */
@@ -328,7 +320,6 @@ final class SuspectKeys {
     void clear() {
         reports.clear();
         upstreamValues.clear();
-
         fields.clear();
         offsetBySuspectKey.clear();
         unpersisted.clear();
@@ -342,7 +333,7 @@ final class SuspectKeys {
     }
 
     /**
-     * Notes the suspect keys to which another copy renames a value that it has built in the source.
+     * Notes the suspect keys to which another sync renames one of its temporary keys, whose value only a repair can bring.
      *
      * @param sourceUnit the same unit before the mapping, which hides the names of temporary keys
      */
@@ -359,7 +350,7 @@ final class SuspectKeys {
         }
     }
 
-    /** Whether a value that another copy has built still awaits its repair, for which it may be too large. */
+    /** Whether a value that another sync has built still awaits its repair, for which it may be too large. */
     boolean hasUpstreamValue() {
         return !upstreamValues.isEmpty();
     }

@@ -15,7 +15,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** An upper bound of the clocks by which the target's primaries expire keys. Confined to one thread. */
+/** Gives a time that no clock of the target's primaries has passed, so a key that expires later still exists. Confined to one thread. */
 final class TargetClock {
 
     private static final long REFRESH_MILLIS = 5_000;
@@ -68,13 +68,15 @@ final class TargetClock {
         });
     }
 
-    /** A slow reply gives a loose bound, so the earlier bound stays unless this reply contradicts it. */
+    /**
+     * The node read its clock between the request and the reply, which bounds its skew on both sides. A slow reply gives a loose upper
+     * bound, so the lower of the old and the new one stays, unless this reply shows that the old one is too low.
+     */
     private synchronized void update(ServerConnection node, long sentMillis, long serverMillis) {
         long minSkewMillis = serverMillis - localMillis();
-        skewByNode.merge(
-                node,
-                serverMillis - sentMillis,
-                (old, fresh) -> old < minSkewMillis ? fresh : Long.valueOf(Math.min(old, fresh)));
+        long upperBoundMillis = serverMillis - sentMillis;
+        long old = skewByNode.getOrDefault(node, upperBoundMillis);
+        skewByNode.put(node, old < minSkewMillis ? upperBoundMillis : Math.min(old, upperBoundMillis));
         maxSkewMillis = Collections.max(skewByNode.values());
     }
 

@@ -25,8 +25,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tracks when a source shard's keys expire in the target, from the commands that a session sends there. The times that an earlier session
- * wrote are unknown until a scan has read them, which starts when one is first needed. Confined to one thread.
+ * Tracks when a source shard's keys expire in the target, from the commands that a session sends there. Confined to one thread.
+ *
+ * <p>A key without an entry cannot expire, as long as the table is complete. Otherwise its time is {@code UNKNOWN}, and the caller must ask
+ * the target. That happens for the keys of earlier sessions, and when the full table has evicted the latest times. A scan of the target
+ * then fills the table again, once an unknown time is needed. Times before the <em>horizon</em> no longer matter.
  */
 final class TargetExpiries {
 
@@ -37,7 +40,7 @@ final class TargetExpiries {
     /** After each page the scan pauses for this many times the page's duration. */
     private static final int SCAN_PAUSE_FACTOR = 4;
 
-    /** An evicted time that is closer than this may pass while a command is in flight, so a probe is the better check. */
+    /** The earliest evicted time stands in for all evicted ones while it is this far off. A closer one may pass during a command. */
     private static final long MIN_BOUND_LEAD_MILLIS = 60_000;
 
     private static final long MIN_RESCAN_PAUSE_MILLIS = TimeUnit.MINUTES.toMillis(5);
@@ -53,8 +56,8 @@ final class TargetExpiries {
     /** The keys that got an unknown time from another key during the scan, which may already have passed them. */
     private final Set<DatabaseKey> renamedKeys = new HashSet<>();
 
-    /** When the scan ended. It has not seen the keys that expired before that. */
-    private long scanEndMillis = Long.MIN_VALUE;
+    /** When the last scan ended, or {@link #UNSCANNED}. It missed keys that expired earlier, which matter until the horizon passes it. */
+    private long scanEndMillis = Long.MIN_VALUE; // a full copy needs no scan
 
     private long horizonMillis;
     private boolean needsScan;
@@ -102,9 +105,8 @@ final class TargetExpiries {
         return scanEndMillis < horizonMillis && table.isComplete();
     }
 
-    /** Whether it is known that no key can expire. */
-    boolean isEmpty() {
-        return table.isEmpty() && isComplete();
+    boolean mayAnyKeyExpire() {
+        return !table.isEmpty() || !isComplete();
     }
 
     long hash(int database, ByteBuffer key) {
@@ -114,17 +116,16 @@ final class TargetExpiries {
 
     /** Returns a time before which the key does not expire, {@link ExpiryTable#NONE} or {@link ExpiryTable#UNKNOWN}. */
     long earliestExpiry(long keyHash) {
-        long millis = get(keyHash);
-        return millis == UNKNOWN && scanEndMillis < horizonMillis && !areEvictedKeysDue()
-                ? table.minEvictedMillis()
-                : millis;
+        long millis = getOrRequestScan(keyHash);
+        boolean mayBeEvicted = millis == UNKNOWN && scanEndMillis < horizonMillis;
+        return mayBeEvicted && !areEvictedKeysDue() ? table.minEvictedMillis() : millis;
     }
 
     private boolean areEvictedKeysDue() {
         return !table.isComplete() && table.minEvictedMillis() < clock.nowMillis() + MIN_BOUND_LEAD_MILLIS;
     }
 
-    private long get(long keyHash) {
+    private long getOrRequestScan(long keyHash) {
         long millis = table.get(keyHash);
         needsScan |= millis == UNKNOWN && scanEndMillis == UNSCANNED;
         return millis == UNKNOWN && isComplete() ? NONE : millis;
@@ -138,10 +139,11 @@ final class TargetExpiries {
     private void put(int database, ByteBuffer key, long expireAtMillis) {
         // A time with grace is recorded when the grace is removed.
         long millis = ExpiryGrace.hasGrace(expireAtMillis) ? NONE : expireAtMillis;
-        if (millis == NONE && isEmpty()) {
+        if (millis == NONE && !mayAnyKeyExpire()) {
             return;
         }
         long keyHash = hash(database, key);
+        // In a complete table a missing entry means NONE, so NONE is stored only to replace a time.
         if (millis != NONE || !isComplete() || table.get(keyHash) != UNKNOWN) {
             table.put(keyHash, millis);
         }
@@ -149,10 +151,10 @@ final class TargetExpiries {
 
     /** Applies a command's effect on expiry times. The commands of a key must come in order. */
     void onCommand(ReplicatedCommand command, RespCommand args, int database, int[] keyIndexes) {
-        if (CommandExpiry.isTransferredBy(command)) {
+        if (CommandExpiry.isTransferredBy(command)) { // RENAME, COPY or MOVE
             DatabaseKey destination =
                     CommandExpiry.keysGivenExpiry(args, database).getFirst();
-            long millis = get(hash(database, args.view(keyIndexes[0])));
+            long millis = getOrRequestScan(hash(database, args.view(keyIndexes[0])));
             if (command != ReplicatedCommand.COPY) {
                 put(database, args.view(keyIndexes[0]), NONE);
             }
@@ -175,7 +177,7 @@ final class TargetExpiries {
         return needsScan && clocks.nowNanos() - nextPageNanos >= 0;
     }
 
-    /** No command may be in flight. */
+    /** Reads one page of the target's expiry times. No command may be in flight, or the scan could record an outdated time. */
     void scanNextPage() throws RetryLaterException, InterruptedException {
         long startNanos = clocks.nowNanos();
         try {
@@ -184,7 +186,7 @@ final class TargetExpiries {
                 scan = session.sweep().expiryScan(this::onScanned);
             }
             boolean hasMore = scan.scanNextPage();
-            new GraceRemoval(session.primaries(), renamedKeys, this::onScanned).run();
+            new GraceRemoval(session.primaries(), renamedKeys, this::onScanned).run(); // only reads their times
             if (!hasMore) {
                 scan = null;
                 needsScan = false;
@@ -194,7 +196,7 @@ final class TargetExpiries {
             }
             nextPageNanos = clocks.nowNanos() + SCAN_PAUSE_FACTOR * (clocks.nowNanos() - startNanos);
         } catch (RetryLaterException e) {
-            // An open slot must not stop the stream. After a redirect the session ends in any case.
+            // If the scan has found a target slot migrating, it starts over later. Any error reply ends the session.
             if (!e.areSlotsMoving() || e.code() != ErrorCode.OTHER) {
                 throw e;
             }

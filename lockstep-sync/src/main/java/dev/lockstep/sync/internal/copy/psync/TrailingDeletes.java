@@ -45,7 +45,7 @@ final class TrailingDeletes {
             } else if (slot >= 0 && slots.get(slot)) {
                 if (isSingleDelete(unit)) {
                     lastOffset = unit.endOffset();
-                    // A module's command may write any slot, but never runs within a cleanup.
+                    // An unknown command may write any slot, and never runs within a cleanup, so the run starts anew.
                     firstOffsets.merge(
                             slot, lastOffset, (first, current) -> first < lastUnknownOffset ? current : first);
                 } else {

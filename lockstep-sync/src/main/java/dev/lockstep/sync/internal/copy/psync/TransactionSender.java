@@ -94,20 +94,20 @@ final class TransactionSender {
             receiveAll(0);
             sendAll();
         } else {
-            // Units that arrive meanwhile are read before the next batch.
+            // While a node is idle, wait only briefly, since new units may bring work for it.
             receiveAll(busyNodes.size() < queue.nodes().size() ? REPLY_WAIT_NANOS : LONG_WAIT_NANOS);
         }
     }
 
-    /** Continues until nothing is queued. */
-    void drainAll() throws RetryLaterException, InterruptedException {
+    /** Sends and waits until nothing is queued. */
+    void commitAll() throws RetryLaterException, InterruptedException {
         while (!queue.isEmpty()) {
             sendAndAwaitReplies();
         }
     }
 
-    /** Continues until these slots have nothing queued. */
-    void drain(Set<Integer> slots) throws RetryLaterException, InterruptedException {
+    /** Sends and waits until these slots have nothing queued. */
+    void commitSlots(Set<Integer> slots) throws RetryLaterException, InterruptedException {
         while (!queue.isEmpty(slots)) {
             sendAndAwaitReplies();
         }
@@ -121,7 +121,7 @@ final class TransactionSender {
         }
     }
 
-    /** Processes the finished transactions; waits if there is none. */
+    /** Processes the finished transactions, waiting if there is none, and sends the new suspect keys to their store. */
     private void receiveAll(long waitNanos) throws RetryLaterException, InterruptedException {
         CompletedBatch batch = completedBatches.poll(waitNanos, TimeUnit.NANOSECONDS);
         for (; batch != null; batch = completedBatches.poll()) {
@@ -167,7 +167,6 @@ final class TransactionSender {
         int replies = 0;
         long bytes = 0;
         for (ApplyQueue.Transaction transaction : transactions) {
-            // Encodes the transaction, checks its replies, and reports unexpected replies to suspectKeys.
             SentTransaction each = new SentTransaction(
                     transaction,
                     lateWrites.prepare(
@@ -229,14 +228,10 @@ final class TransactionSender {
         }
     }
 
-    /**
-     * Handles one outcome. After a refusal the transaction has not run, so it can be repeated. After an EXEC error its effect is unknown,
-     * so a new full copy is needed.
-     */
+    /** A refused transaction has not run, so it can be repeated. After an EXEC error its effect is unknown, so a full copy is needed. */
     private void receive(TargetNode primary, TransactionOutcome outcome)
             throws RetryLaterException, InterruptedException {
         ApplyQueue.Transaction transaction = outcome.sent().transaction();
-
         Reply.Failure refusal = outcome.refusal();
         if (refusal != null && refusal.isTransient()) {
             throw new RetryLaterException(
@@ -250,7 +245,7 @@ final class TransactionSender {
         if (outcome.execError() != null) {
             throw new DivergenceException(describeExecError(primary, outcome.execError()));
         }
-        suspectKeys.addReported();
+        suspectKeys.addReported(); // the mismatches that the event loop has found in the replies
         lateWrites.onCommitted(outcome.sent().checked(), outcome.sent().replies());
         // A key that was computed from a suspect key becomes suspect too.
         if (!suspectKeys.isEmpty()) {

@@ -14,14 +14,11 @@ import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Reads batches of units from a replication stream, up to an offset that the caller may set. Confined to one thread. */
+/** Reads batches of units from a stream, up to an offset that the caller may set, without moved keys' deletions. Confined to one thread. */
 final class UnitBatchReader {
 
     private static final int BATCH_UNITS = 1_000;
-    /**
-     * The round trips that one batch costs while the copy lags. The increase of the batch size for high latency is multiplied by this
-     * number.
-     */
+    /** The round trips that one batch costs while the copy lags. So the batch grows this many times faster with latency than others do. */
     private static final int ROUND_TRIPS_PER_BATCH = 4;
 
     /** The cost of emulating one command whose keys are in several slots of the target, such as RENAME. */
@@ -39,7 +36,7 @@ final class UnitBatchReader {
     private boolean isExhausted;
     private long limitOffset = Long.MAX_VALUE;
     /** A unit that has been read, but ends after {@code limitOffset}, or that {@code movedKeys} cannot decide yet. */
-    private @Nullable ReplicationUnit held;
+    private @Nullable ReplicationUnit pendingUnit;
 
     UnitBatchReader(
             CommandStream stream,
@@ -59,7 +56,7 @@ final class UnitBatchReader {
 
     /** Whether the next unit is known to end after an offset. */
     boolean nextEndsAfter(long offset) {
-        return held != null && held.endOffset() > offset;
+        return pendingUnit != null && pendingUnit.endOffset() > offset;
     }
 
     /**
@@ -103,7 +100,7 @@ final class UnitBatchReader {
 
     /** Whether the next unit is a deletion that may be a key's move to another shard. */
     boolean isUndecided() {
-        return held != null && !holdsUnitBack();
+        return pendingUnit != null && !holdsUnitBack();
     }
 
     private static int countCrossSlotCommands(ReplicationUnit unit) {
@@ -123,22 +120,23 @@ final class UnitBatchReader {
         return count;
     }
 
+    /** Null if no unit has arrived, or if the next one must wait as {@code pendingUnit}. */
     private @Nullable ReplicationUnit next(long waitNanos)
             throws RetryLaterException, IOException, InterruptedException {
-        ReplicationUnit unit = held;
+        ReplicationUnit unit = pendingUnit;
         if (unit == null) {
             unit = stream.next(waitNanos);
             // Translates commands that the source has renamed back to their standard names.
             unit = unit == null ? null : unknownCommands.withDefaultNames(unit);
         }
-        ReplicationUnit next = unit == null || unit.endOffset() > limitOffset ? null : unit;
-        if (next != null && movedKeys != null) {
-            next = movedKeys.filter(next);
-            if (next == null) {
+        ReplicationUnit ready = unit == null || unit.endOffset() > limitOffset ? null : unit;
+        if (ready != null && movedKeys != null) {
+            ready = movedKeys.filter(ready);
+            if (ready == null) { // it cannot tell yet whether the keys have moved
                 movedKeys.awaitEvidence(waitNanos);
             }
         }
-        held = next == null ? unit : null;
-        return next;
+        pendingUnit = ready == null ? unit : null;
+        return ready;
     }
 }

@@ -20,8 +20,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Queries the source about replicated commands that are missing from Lockstep's command table, {@code ReplicatedCommand}. Confined to one
- * thread.
+ * Asks the source about replicated commands that Lockstep's table, {@code ReplicatedCommand}, lacks. Confined to one thread.
  *
  * <p>Such a command may be a known command under another name ({@code rename-command}); this class then finds its default name. Or it
  * belongs to a module or a later release; this class then finds its keys.
@@ -39,7 +38,7 @@ final class UnknownCommandResolver {
      */
     private record KeyRange(int first, int last, int step, boolean hasMovableKeys) {}
 
-    private static final KeyRange NO_KEYS = new KeyRange(0, 0, 0, false);
+    private static final KeyRange NO_KEYS = new KeyRange(0, 0, 0, /* hasMovableKeys= */ false);
 
     private final SourceReader source;
     private final Consumer<String> warnings;
@@ -67,10 +66,7 @@ final class UnknownCommandResolver {
         return named;
     }
 
-    /**
-     * Runs COMMAND GETKEYS for all unknown commands with movable keys in these units, in one round trip, and caches the replies for
-     * {@link #keys}.
-     */
+    /** Asks for the keys of all unknown commands whose key positions vary, in one round trip, and keeps the replies for {@link #keys}. */
     void prefetchKeys(List<ReplicationUnit> units) throws RetryLaterException, InterruptedException {
         prefetchedKeys.clear();
         if (infoByName.isEmpty()) {
