@@ -17,6 +17,10 @@
  *   <li>A <em>fingerprint</em> is stored with a value. It tells apart keys with the same Redis name, and holds the parents' tokens.
  *   <li>A <em>near cache</em> keeps copies of entries in the JVM. Its <em>lease</em> is how long a copy may outlive a deletion, and so how
  *       long writers wait.
+ *   <li>A <em>label</em> in a fingerprint names the parents' tokens, if they were chosen from the SQL statements of the value's load.
+ *   <li>A <em>format</em> is a Lockstep version's way to name keys and locks. Processes of different formats miss each other's evictions.
+ *   <li>A <em>stale read</em> returns a cached value while the database is down, going by the last snapshot. A token that would expire
+ *       meanwhile is <em>retired</em>: it stays at its key, in a form that only stale reads accept.
  * </ul>
  */
 @NullMarked

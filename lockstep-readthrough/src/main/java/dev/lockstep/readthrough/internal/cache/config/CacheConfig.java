@@ -36,7 +36,6 @@ public record CacheConfig<V>(
 
     private static final Duration MAX_CLAIM_TTL = Duration.ofSeconds(5);
 
-    /** The size of the near cache, and its lease: how long it may still serve a key that was deleted in Redis. */
     public record NearSpec(long maxEntries, Duration lease) {}
 
     /**
@@ -54,7 +53,7 @@ public record CacheConfig<V>(
         }
     }
 
-    /** The TTL of a claim, the placeholder that a reader sets at a key while it loads. Slow loads renew it. */
+    /** Slow loads renew their claim. */
     public long claimTtlMillis() {
         return Math.min(maxLoadMillis, MAX_CLAIM_TTL.toMillis());
     }

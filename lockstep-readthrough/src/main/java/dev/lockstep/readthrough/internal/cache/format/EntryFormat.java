@@ -7,14 +7,12 @@ import org.jspecify.annotations.Nullable;
  *
  * <ul>
  *   <li>{@code V<epochId>:<generation>:<payload>} is a cached value.
- *   <li>{@code C<epochId>:<id>} is a claim: the placeholder of a reader that is loading the value.
- *   <li>{@code N<epochId>:<generation>} is a namespace's generation token. Values are valid only while they carry it, so deleting it clears
- *       the namespace.
- *   <li>{@code R<epochId>:<generation>} is a retired token: it has expired, but nobody has deleted it. Only stale reads use it.
+ *   <li>{@code C<epochId>:<id>} is a claim.
+ *   <li>{@code N<epochId>:<generation>} is a generation token.
+ *   <li>{@code R<epochId>:<generation>} is a retired token.
  * </ul>
  *
- * <p>The current epoch ID is stored in the database, and changes with every failover. Readers treat a string with another epoch ID or
- * format as missing, and may replace it. So whatever other programs leave at a key is harmless.
+ * <p>Readers treat a string of another epoch or form as missing, and may replace it. So whatever other programs leave at a key is harmless.
  *
  * <p>Strings have one character per byte (ISO 8859-1), so that a compare-and-set can pass exactly what was read. A key of another Redis
  * type reads as the empty string.

@@ -43,7 +43,7 @@ public record KeyText(String name, String fingerprint) {
      *
      * @param text its {@code toString()}
      * @param name the normalized text
-     * @param structure an unambiguous encoding, from which the fingerprint is computed
+     * @param structure an unambiguous encoding, from which the fingerprint is computed: {@code 6:[a, b](1:a,1:b)} for a list of a and b
      * @param hasIdentityHash whether the text contains an identity hash code, which no other process can reproduce
      */
     private record Part(String text, String name, String structure, boolean hasIdentityHash, List<Part> parts) {
@@ -60,11 +60,7 @@ public record KeyText(String name, String fingerprint) {
         }
     }
 
-    /**
-     * Computes the name and the fingerprint of a key.
-     *
-     * @throws IllegalArgumentException if the key has no text that is the same in all processes
-     */
+    /** @throws IllegalArgumentException if the key has no text that is the same in all processes */
     public static KeyText of(Object key) {
         String text = key.toString();
         if (key instanceof String || key instanceof Integer || key instanceof Long || key instanceof UUID) {
@@ -74,8 +70,8 @@ public record KeyText(String name, String fingerprint) {
             throw unsupportedKeyError(key);
         }
         Part whole = toPart(key, text, Collections.newSetFromMap(new IdentityHashMap<>()));
-        return new KeyText(
-                whole.name, whole.structure.equals(lengthPrefixed(whole.name)) ? "" : Digest.of(whole.structure));
+        boolean nameTellsAll = whole.structure.equals(lengthPrefixed(whole.name));
+        return new KeyText(whole.name, nameTellsAll ? "" : Digest.of(whole.structure));
     }
 
     /**
@@ -87,7 +83,7 @@ public record KeyText(String name, String fingerprint) {
      */
     private static Part toPart(@Nullable Object object, @Nullable String wholeKeyText, Set<Object> ancestors) {
         if (object == null || !ancestors.add(object)) {
-            return new Part("null", "null", "-", false);
+            return new Part("null", "null", "-", /* hasIdentityHash= */ false); // null, or a cycle
         }
         if (ancestors.size() > MAX_DEPTH) {
             throw unsupportedKeyError(object);
@@ -104,11 +100,11 @@ public record KeyText(String name, String fingerprint) {
             // Write 100 rather than 1E+2, unless the exponent is huge.
             String name =
                     stripped.scale() < 0 && stripped.scale() > -100 ? stripped.toPlainString() : stripped.toString();
-            return new Part(text, name, lengthPrefixed(name), false);
+            return new Part(text, name, lengthPrefixed(name), /* hasIdentityHash= */ false);
         }
         // A Date's text omits the milliseconds, so add them to the structure.
         if (object instanceof Date date) {
-            return new Part(text, text, lengthPrefixed(text) + epochMillis(date), false);
+            return new Part(text, text, lengthPrefixed(text) + epochMillis(date), /* hasIdentityHash= */ false);
         }
         boolean defaultToString = isDefaultToString(object, text);
         // An identity hash differs between processes, unlike an overridden hashCode(). So describe such an object by
@@ -117,10 +113,17 @@ public record KeyText(String name, String fingerprint) {
             boolean visible = wholeKeyText == null || wholeKeyText.contains(text);
             return visible || object.getClass().isArray()
                     ? describeByContent(object, text, visible ? null : wholeKeyText, ancestors)
-                    : new Part(text, text, "?", false);
+                    : new Part(text, text, "?", /* hasIdentityHash= */ false);
         }
-        // Records and containers contribute all their children. Other classes contribute only simple fields, and if
-        // they override toString(), only the fields that it prints.
+        return describeByText(object, text, defaultToString, wholeKeyText, ancestors);
+    }
+
+    /**
+     * Names an object by its text, in which the text of each child is normalized. Records and containers contribute all their children.
+     * Other classes contribute only simple fields, and if they override toString(), only the fields that it prints.
+     */
+    private static Part describeByText(
+            Object object, String text, boolean defaultToString, @Nullable String wholeKeyText, Set<Object> ancestors) {
         boolean includeAllParts = object instanceof Record || ObjectFields.isContainer(object);
         List<Part> parts = new ArrayList<>();
         for (Object child : ObjectFields.parts(object)) {

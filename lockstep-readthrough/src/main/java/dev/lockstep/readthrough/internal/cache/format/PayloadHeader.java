@@ -3,7 +3,8 @@ package dev.lockstep.readthrough.internal.cache.format;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The metadata that precedes a cached value, as {@code @TIME:REFRESH_ID~FINGERPRINT.SHAPE}. Parts with their default are left out.
+ * The metadata that precedes a cached value, as {@code @TIME:REFRESH_ID~FINGERPRINT.SHAPE}, with the time in base 36. Defaults are left
+ * out, but the fingerprint and the shape only together: {@code @:~abc.0} has only a fingerprint. A header of only defaults is empty.
  *
  * @param refreshAtMillis when to reload the value, by the wall clock; {@link #NEVER} by default. Only a hint, since clocks differ
  * @param refreshId identifies the reader that is reloading the value; empty by default
@@ -65,7 +66,7 @@ public record PayloadHeader(long refreshAtMillis, String refreshId, String finge
 
     private static long parseTime(String payload, int end) {
         try {
-            return end == 1 ? NEVER : Long.parseLong(payload, 1, end, Character.MAX_RADIX);
+            return end == 1 ? NEVER : Long.parseLong(payload, 1, end, Character.MAX_RADIX); // 1 skips the @
         } catch (NumberFormatException e) {
             return NEVER; // a malformed hint must not fail the read
         }

@@ -46,10 +46,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Polls the gate on a dedicated connection, and keeps it in line with Redis' primaries, this process's leases and its format.
+ * This process's access to the gate, on one dedicated connection. Readers get the current state and check the writers' locks here. Writers
+ * read the row afresh, and close slots that they cannot reach.
  *
- * <p>After a Redis failover, the poll thread records the new replication ID with a new epoch ID. It <em>resets</em> a row that is not valid
- * for this process, by new epoch IDs for all slots. Readers also use the connection to check whether a writer holds a key's lock.
+ * <p>A thread polls the row, and keeps it in line with Redis' primaries, this process's leases and its format. After a Redis failover it
+ * records the new replication ID with a new epoch ID. A row is <em>invalid</em> if the database may have lost commits since it was written,
+ * or if it does not list this process's format. Every update first resets such a row.
  */
 public final class DatabaseGate implements Gate, AutoCloseable {
 
@@ -82,11 +84,13 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     private final Warnings warnings = new Warnings();
     private final Semaphore wakeUp = new Semaphore(0);
 
+    /** Each read of the row updates them. That for readers comes only from valid rows, that for writers from any. */
     private final GateSnapshots snapshots;
 
     /** Set when a writer used another writable server: the database's address may now lead there. */
     private volatile boolean reconnectRequested;
 
+    /** A server that was once found not to be the primary stays rejected while the gate cannot be read. */
     private volatile String lastRejectedServer = "";
     /** False while the thread waits for the database, and after a failed attempt. */
     private volatile boolean databaseResponsive = true;
@@ -178,7 +182,8 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             return null; // a query could make the reader time out twice: here and in its load
         }
         try {
-            return runBatched(rowReadBatcher, true).isValid()
+            GateRow row = runBatched(rowReadBatcher, true); // also updates the snapshots
+            return row.isValid()
                     ? Objects.requireNonNull(snapshots.forReaders()).state()
                     : null;
         } catch (SQLException e) {
@@ -229,7 +234,6 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         return snapshots.forWriters().state();
     }
 
-    /** What this process last knew of the gate. */
     public GateSnapshots snapshots() {
         return snapshots;
     }
@@ -237,7 +241,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     /** For a writer: a state that was read after this call began. */
     public GateSnapshot readFresh() throws SQLException {
         if (!runBatched(rowReadBatcher, true).isValid()) {
-            pollFaster();
+            pollFaster(); // so that the thread resets the row soon
         }
         return snapshots.forWriters();
     }
@@ -263,7 +267,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             return;
         }
         try {
-            readFresh();
+            readFresh(); // also finds out which server is the primary now
         } catch (SQLException e) {
             if (!server.equals(lastRejectedServer)) {
                 return; // the primary is changing, and the writer has found the new one first
@@ -335,9 +339,9 @@ public final class DatabaseGate implements Gate, AutoCloseable {
      */
     public GateSnapshot rejoinIfRemoved(GateSnapshot snapshot) throws SQLException {
         GateState state = snapshot.state();
-        // A row without formats is blank or unnumbered, and a writer may hold it: waiting for it would stall this one.
+        // A row that lists no format is new, or from an older version. A writer may have locked it, so do not wait.
         boolean mayCommit = state.formats().isEmpty() || formats.isListedIn(state);
-        return mayCommit ? snapshot : update(GateSnapshot::state); // changes nothing but the reset, which joins
+        return mayCommit ? snapshot : update(GateSnapshot::state); // the reset in update() joins
     }
 
     /** Disables caching for the shards of these slots, on behalf of a writer that cannot reach them. */
@@ -434,7 +438,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     /** The desired state: the current replication IDs of Redis, and the leases that this process needs or suspends. */
     private GateState nextState(GateSnapshot snapshot) {
         if (snapshot.state().hasSeveralFormats()) {
-            return formats.renew(snapshot, nanoClock.getAsLong());
+            return formats.renew(snapshot, nanoClock.getAsLong()); // all slots stay closed meanwhile
         }
         List<ObservedShard> shards = observeShards();
         GateState next = GateDecision.nextState(snapshot, shards, nanoClock.getAsLong(), uniqueIds.get());
@@ -445,8 +449,8 @@ public final class DatabaseGate implements Gate, AutoCloseable {
                     + " you can instead give each its own Lockstep metadata tables (lockstep_gate, lockstep_lock) in a"
                     + " separate schema");
         }
-        return leases.suspend(
-                leases.restore(next, leaseId -> snapshot.isLeaseSuspended(leaseId, nanoClock.getAsLong())));
+        next = leases.restore(next, leaseId -> snapshot.isLeaseSuspended(leaseId, nanoClock.getAsLong()));
+        return leases.suspend(next);
     }
 
     /** The state after a reset: new epoch IDs for all slots, and this process's format. */
@@ -461,7 +465,6 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     private List<ObservedShard> observeShards() {
         List<ObservedShard> shards = new ArrayList<>();
         Topology topology = redisTopology.get();
-        // unkeptPromises() maps each guarantee that this Redis cannot support to the reason.
         String unsupportedReason = topology.unkeptPromises().get(Promise.DATABASE_CACHE);
         if (unsupportedReason != null) {
             // Replies of such an endpoint carry no replication ID that matches the gate, so none is a hit.
@@ -492,9 +495,9 @@ public final class DatabaseGate implements Gate, AutoCloseable {
                     reconnectRequested = false;
                     dedicatedConnection.discard();
                 }
-                boolean opened = dedicatedConnection.open();
+                boolean reconnected = dedicatedConnection.open();
                 GateSnapshot snapshot = update(this::nextState);
-                if (opened) {
+                if (reconnected) {
                     log.debug("Reconnected to the database at {}", primaryTracker.primaryServer());
                     dedicatedConnection.use(primaryVerifier::detectReadWriteSplit);
                 }
@@ -533,14 +536,14 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     public void close() {
         shutDown = true;
         wakeUp.release();
-        if (!leases.hasWrittenNone()) {
+        if (leases.hasWrittenAny()) {
             try {
                 update(snapshot -> leases.releaseAll(snapshot.state()));
             } catch (SQLException | RuntimeException e) {
                 log.debug(
                         "Cannot unregister this process's near caches at shutdown. Evictions in other processes will"
                                 + " keep waiting briefly for these near caches to expire",
-                        e); // until the cache is made again
+                        e); // the lease stays until some process creates that cache again
             }
         }
         dedicatedConnection.close();

@@ -20,8 +20,8 @@ import org.slf4j.LoggerFactory;
  *   <li>A process that does not find its format {@linkplain #join joins} the list before it reads or writes.
  *   <li>While there are several formats, each process renews its own once a second.
  *   <li>A format that has not been renewed for ten seconds is marked as leaving. Its writers can then no longer commit without joining.
- *   <li>It is removed when each writer's lock has been free since that mark. Earlier writers of the format may still commit until then, and
- *       readers of another format would not check their locks.
+ *   <li>It is removed once every lock has been seen free after that mark, which shows that its earlier writers have ended. Readers of
+ *       another format would not check the right locks for them.
  * </ol>
  */
 final class FormatRoster {
@@ -40,7 +40,7 @@ final class FormatRoster {
         }
     }
 
-    private final int own;
+    private final int ownNumber;
     private final Supplier<String> uniqueIds;
     private final Warnings warnings = new Warnings();
 
@@ -48,28 +48,30 @@ final class FormatRoster {
     private volatile Departure departure = Departure.of(List.of());
     private boolean loggedPause;
 
-    FormatRoster(int own, Supplier<String> uniqueIds) {
-        this.own = own;
+    FormatRoster(int ownNumber, Supplier<String> uniqueIds) {
+        this.ownNumber = ownNumber;
         this.uniqueIds = uniqueIds;
     }
 
     boolean isListedIn(GateState gate) {
-        return gate.formats().stream().anyMatch(format -> format.number() == own && !format.isLeaving());
+        return gate.formats().stream().anyMatch(format -> format.number() == ownNumber && !format.isLeaving());
     }
 
     GateState join(GateState gate) {
-        GateState joined = gate.withFormat(new RunningFormat(own, uniqueIds.get(), false));
+        GateState joined = gate.withFormat(new RunningFormat(ownNumber, uniqueIds.get(), /* isLeaving= */ false));
         return joined.hasSeveralFormats() ? joined.withAllSlotsClosed(uniqueIds.get()) : joined;
     }
 
-    /** The desired successor of a state that has several formats. */
+    /**
+     * Steps 2 to 4, for a state with several formats: renews the own one, marks silent ones as leaving, and removes those that are gone.
+     */
     GateState renew(GateSnapshot snapshot, long nowNanos) {
-        Departure departed = departure;
+        Departure lastCheck = departure;
         GateState gate = snapshot.state();
         for (RunningFormat format : gate.formats()) {
-            boolean isOwn = format.number() == own;
+            boolean isOwn = format.number() == ownNumber;
             if (format.isLeaving()) {
-                boolean isGone = departed.formats.contains(format) && departed.heldLocks.isEmpty();
+                boolean isGone = lastCheck.formats.contains(format) && lastCheck.heldLocks.isEmpty();
                 gate = isGone ? gate.withoutFormat(format) : gate;
             } else if (snapshot.ageNanos(format.revision(), nowNanos) >= (isOwn ? RENEWAL_NANOS : SILENCE_NANOS)) {
                 gate = gate.withFormat(new RunningFormat(format.number(), uniqueIds.get(), /* isLeaving= */ !isOwn));
@@ -109,10 +111,10 @@ final class FormatRoster {
                             + " miss each other's evictions. This process has format {}. Caching resumes about {} s after"
                             + " the last process of the other Lockstep version has ended",
                     gate.formats().stream().map(RunningFormat::number).toList(),
-                    own,
+                    ownNumber,
                     TimeUnit.NANOSECONDS.toSeconds(SILENCE_NANOS));
         } else if (!gate.hasSeveralFormats() && loggedPause) {
-            log.info("Database caches resume, because all processes have the cache format {}", own);
+            log.info("Database caches resume, because all processes have the cache format {}", ownNumber);
         }
         loggedPause = gate.hasSeveralFormats();
     }

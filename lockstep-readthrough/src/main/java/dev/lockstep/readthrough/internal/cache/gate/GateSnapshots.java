@@ -10,7 +10,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** What this process last knew of the gate. Thread-safe. */
+/**
+ * This process's latest snapshots of the gate: one for readers, and one for writers. They differ while the row is invalid and awaits a
+ * reset, or if a writer has read it in its own transaction. Thread-safe.
+ */
 public final class GateSnapshots {
 
     private static final Logger log = LoggerFactory.getLogger(DatabaseGate.class);
@@ -22,6 +25,7 @@ public final class GateSnapshots {
     /** The snapshot for writers, from any row. That is safe, since a reset assigns new epoch IDs before any reader uses the row. */
     private volatile @Nullable GateSnapshot writerSnapshot;
 
+    /** Stale reads may use only a snapshot that was queried after this time. */
     private volatile long revokedAtNanos;
 
     GateSnapshots(LongSupplier nanoClock) {
@@ -38,16 +42,14 @@ public final class GateSnapshots {
         return Objects.requireNonNull(writerSnapshot);
     }
 
-    /** The readers' snapshot, however old; null if this process knows of an invalidation that neither it nor Redis shows. */
+    /** The readers' snapshot, however old; null if stale reads were revoked since, or a writer has seen other epochs. */
     public @Nullable GateSnapshot forStaleReads() {
         GateSnapshot last = readerSnapshot;
         GateSnapshot newest = writerSnapshot;
-        return last != null
-                        && newest != null
-                        && last.queriedAtNanos() - revokedAtNanos > 0
-                        && last.state().epochs().equals(newest.state().epochs())
-                ? last
-                : null;
+        if (last == null || newest == null || last.queriedAtNanos() - revokedAtNanos <= 0) {
+            return null;
+        }
+        return last.state().epochs().equals(newest.state().epochs()) ? last : null;
     }
 
     /** Stops stale reads until the gate is read again. */
@@ -64,14 +66,14 @@ public final class GateSnapshots {
     /** Records a row that the dedicated connection has read. */
     void update(GateRow row, long queriedAtNanos) {
         if (row.isValid()) {
-            update(row.state(), row.version(), queriedAtNanos);
+            updateBoth(row.state(), row.version(), queriedAtNanos);
         } else if (writerSnapshot != null) {
             revokeStaleReads();
             updateForWriter(row.version(), row.state(), queriedAtNanos);
         }
     }
 
-    private synchronized void update(GateState state, long version, long queriedAtNanos) {
+    private synchronized void updateBoth(GateState state, long version, long queriedAtNanos) {
         GateSnapshot before = readerSnapshot;
         long nowNanos = nanoClock.getAsLong();
         GateSnapshot after = before == null
@@ -95,6 +97,7 @@ public final class GateSnapshots {
         GateSnapshot before = forWriters();
         long nowNanos = nanoClock.getAsLong();
         writerSnapshot = before.updatedWith(state, version, queriedAtNanos, nowNanos);
+        // updatedWith() ignores an older query. With the time of the previous one, it always takes this row.
         return before.updatedWith(state, version, before.queriedAtNanos(), nowNanos);
     }
 }

@@ -120,11 +120,11 @@ public final class MultiSchemaGate implements Gate {
         }
     }
 
+    /** The cached list. Once that has expired, registers and fetches again, unless the slot of the list is closed. */
     private SchemaList currentList() {
         SchemaList last = cachedList;
         long nowNanos = timeAndRandom.nanoClock().getAsLong();
         if (last == null || nowNanos - last.queriedAtNanos >= LIST_VALIDITY_NANOS) {
-            // A closed slot is one that all processes bypass, because a writer could not reach its Redis shard.
             last = delegate.lastKnownState().epochAt(listKey.slot()).isClosed()
                     ? new SchemaList(null, nowNanos, nowNanos)
                     : registerAndFetch(last, nowNanos);
@@ -135,6 +135,7 @@ public final class MultiSchemaGate implements Gate {
 
     /** Reads the list, and adds or renews this process's schema by compare-and-set until the list contains it. */
     private SchemaList registerAndFetch(@Nullable SchemaList before, long queriedAtNanos) {
+        // Null while this process has not seen its schema in the list, or has found it missing since.
         Long registeredAtNanos = before == null || before.otherSchemas == null ? null : before.registeredAtNanos;
         EntryReply reply = entries.get(listKey.key()).toCompletableFuture().join();
         while (reply.isUsable()) {

@@ -9,12 +9,11 @@ import java.util.function.IntPredicate;
 import java.util.function.Supplier;
 
 /**
- * The near-cache leases that this process needs. A lease is how long writers must wait for in-process caches to drop a deleted key. Leases
- * are stored in the gate; the methods return the state to write there.
+ * The near-cache leases that this process needs. The methods do no I/O: they return the state to write to the gate.
  *
- * <p>A process that creates a cache writes the lease that it needs, even if that is 0. A process that needs a longer one restores it. On
- * close a process removes its own leases. So a lease stays while any process needs it or, if its process was killed, until the cache is
- * next created. A writer may also suspend a lease for a while.
+ * <p>A process that creates a cache writes the lease that it needs, even if that is 0. Any process that needs a longer one raises it again.
+ * On close a process removes its own leases. So a lease stays while any process needs it or, if its process was killed, until the cache is
+ * next created. A writer that evicts in a loop may also <em>suspend</em> a lease: set it to 0 for a while, so that it need not wait.
  */
 final class NearLeaseRequests {
 
@@ -25,7 +24,6 @@ final class NearLeaseRequests {
 
     private final Set<Integer> leaseIdsToSuspend = ConcurrentHashMap.newKeySet();
 
-    /** @param uniqueIds supplies IDs that are unique among all processes */
     NearLeaseRequests(Supplier<String> uniqueIds) {
         this.uniqueIds = uniqueIds;
     }
@@ -36,7 +34,7 @@ final class NearLeaseRequests {
         return gate.leaseMillis(leaseId) == requiredMillis ? gate : withNewRevision(gate, leaseId, requiredMillis);
     }
 
-    /** Returns false if that is requested already. */
+    /** Notes a suspension for the next {@link #suspend}. Returns false if one is noted already. */
     boolean requestSuspension(int leaseId) {
         return leaseIdsToSuspend.add(leaseId);
     }
@@ -77,8 +75,8 @@ final class NearLeaseRequests {
         return next;
     }
 
-    boolean hasWrittenNone() {
-        return ownRevisions.isEmpty();
+    boolean hasWrittenAny() {
+        return !ownRevisions.isEmpty();
     }
 
     private GateState withNewRevision(GateState gate, int leaseId, int millis) {

@@ -27,20 +27,18 @@ public final class OutageDetector implements AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(OutageDetector.class);
 
-    /** The age of the snapshot at which a poll is overdue. Also how long a probe may take, and how often one is repeated. */
-    private static final long PATIENCE_NANOS = GateSnapshot.VALIDITY_NANOS / 2;
+    /** The age of the snapshot at which a poll is overdue. */
+    private static final long OVERDUE_NANOS = GateSnapshot.VALIDITY_NANOS / 2;
 
+    private static final long PROBE_TIMEOUT_NANOS = GateSnapshot.VALIDITY_NANOS - OVERDUE_NANOS;
+    private static final long PROBE_INTERVAL_NANOS = PROBE_TIMEOUT_NANOS;
     private static final long TICK_MILLIS = 50;
 
     /** How long a pool may need to reconnect once the database is back. HikariCP tries every 5 s. */
     private static final long RECOVERY_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-    /**
-     * @param deadlineNanos from when on a missing result counts as unreachable
-     * @param recoveryEndNanos until when an outage that an earlier probe has found goes on, even if this one succeeds
-     */
-    private record Probe(
-            long startNanos, long deadlineNanos, long recoveryEndNanos, CompletableFuture<Boolean> reachable) {}
+    /** @param outageUntilNanos an earlier probe has failed, so the outage lasts until then, whatever this one finds; else a past time */
+    private record Probe(long startNanos, long outageUntilNanos, CompletableFuture<Boolean> reachable) {}
 
     private final GateSnapshots snapshots;
     private final BooleanSupplier isReachable;
@@ -70,12 +68,13 @@ public final class OutageDetector implements AutoCloseable {
         if (last == null || last.isValidAt(nowNanos) || !policy.covers(last, nowNanos) || timer.isShutdown()) {
             return null;
         }
-        Probe probe = probeSince(last);
-        if (nowNanos - probe.recoveryEndNanos < 0) {
-            return last;
+        Probe probe = getOrStartProbe(last);
+        if (nowNanos - probe.outageUntilNanos < 0) {
+            return last; // so only the first probe of an outage keeps readers waiting
         }
         try {
-            return probe.reachable.get(probe.deadlineNanos - nowNanos, TimeUnit.NANOSECONDS) ? null : last;
+            long remainingNanos = probe.startNanos + PROBE_TIMEOUT_NANOS - nowNanos;
+            return probe.reachable.get(remainingNanos, TimeUnit.NANOSECONDS) ? null : last;
         } catch (TimeoutException e) {
             return last; // a probe that takes too long counts as an outage
         } catch (InterruptedException e) {
@@ -88,27 +87,30 @@ public final class OutageDetector implements AutoCloseable {
 
     private void tick() {
         GateSnapshot last = snapshots.forStaleReads();
-        if (last != null && nanoClock.getAsLong() - last.queriedAtNanos() > PATIENCE_NANOS) {
-            probeSince(last);
+        if (last != null && nanoClock.getAsLong() - last.queriedAtNanos() > OVERDUE_NANOS) {
+            getOrStartProbe(last);
             overdueListeners.forEach(listener -> listener.accept(last));
         }
     }
 
     /** Returns a probe that began after this snapshot, and is recent or still running. */
-    private synchronized Probe probeSince(GateSnapshot last) {
+    private synchronized Probe getOrStartProbe(GateSnapshot last) {
         long nowNanos = nanoClock.getAsLong();
-        Probe previous = lastProbe != null && lastProbe.startNanos - last.queriedAtNanos() > 0 ? lastProbe : null;
-        if (previous != null && (!previous.reachable.isDone() || nowNanos - previous.startNanos < PATIENCE_NANOS)) {
+        Probe previous = lastProbe;
+        if (previous == null || previous.startNanos - last.queriedAtNanos() <= 0) {
+            return startProbe(nowNanos, last.queriedAtNanos()); // the first since the gate was read: no outage is known
+        }
+        if (!previous.reachable.isDone() || nowNanos - previous.startNanos < PROBE_INTERVAL_NANOS) {
             return previous;
         }
-        // An outage lasts at least until a probe succeeds, so only its first probe keeps readers waiting.
-        boolean wasUnreachable =
-                previous != null && !previous.reachable.exceptionally(e -> true).join();
-        long recoveryEndNanos = previous == null ? last.queriedAtNanos() : previous.recoveryEndNanos;
+        boolean wasReachable = previous.reachable.exceptionally(e -> true).join();
+        return startProbe(nowNanos, wasReachable ? previous.outageUntilNanos : nowNanos + RECOVERY_NANOS);
+    }
+
+    private Probe startProbe(long nowNanos, long outageUntilNanos) {
         Probe probe = new Probe(
                 nowNanos,
-                wasUnreachable ? nowNanos : nowNanos + PATIENCE_NANOS,
-                wasUnreachable ? nowNanos + RECOVERY_NANOS : recoveryEndNanos,
+                outageUntilNanos,
                 CompletableFuture.supplyAsync(
                         isReachable::getAsBoolean,
                         Thread.ofPlatform().name("lockstep-outage-probe").daemon()::start));

@@ -38,9 +38,7 @@ final class QueryBatcher<Q, A extends @Nullable Object> {
         this.query = query;
     }
 
-    /**
-     * Runs the batch on this thread, or waits for another thread that does. If the query fails, all threads of the batch get its exception.
-     */
+    /** Runs the batch on this thread, or waits for another thread that does. If the query fails, all its threads get the exception. */
     @SuppressWarnings("NullAway") // a completed batch has its result
     A execute(Q request) throws Exception {
         Batch<Q, A> batch = enqueue(request);

@@ -33,11 +33,9 @@ final class RedisConflictDetector {
         boolean conflict = false;
         for (SlotEpoch updated : after.epochs()) {
             SlotEpoch old = before.epochAt(updated.firstSlot());
-            // The old replication ID is foreign if no shard of this Redis has it. A closed range has no replication
-            // ID.
-            boolean foreign = !old.isClosed()
+            boolean isOfOtherRedis = !old.isClosed()
                     && shards.stream().noneMatch(shard -> shard.replicationId().equals(old.replicationId()));
-            if (foreign && !updated.isClosed() && !updated.replicationId().equals(old.replicationId())) {
+            if (isOfOtherRedis && !updated.isClosed() && !updated.replicationId().equals(old.replicationId())) {
                 Set<String> epochIds = replacedEpochIds.computeIfAbsent(
                         new Assignment(updated.firstSlot(), updated.replicationId()), first -> new HashSet<>());
                 conflict |= epochIds.size() < CONFLICT_THRESHOLD

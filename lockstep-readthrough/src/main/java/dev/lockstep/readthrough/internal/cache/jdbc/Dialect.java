@@ -17,7 +17,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The databases that the strongly consistent Redis cache supports, and their SQL. Writers hold database locks on the keys that they change,
+ * The databases that never-older caches support, and their SQL. Writers hold database locks on the keys that they change,
  * and readers cache a value only if its lock is free. So a database must release a transaction's locks only after the commit is visible,
  * and must be able to test a lock without waiting.
  */

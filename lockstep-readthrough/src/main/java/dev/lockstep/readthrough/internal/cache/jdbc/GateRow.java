@@ -7,7 +7,7 @@ import dev.lockstep.readthrough.internal.cache.protocol.GateState;
  *
  * @param version incremented by each update, for compare-and-set
  * @param isValid false if the row was never written, does not list this process's format, or the database may have lost commits since then
- *     (in a crash or failover). The caller must then invalidate all cached entries by writing a state with new epoch IDs
+ *     (in a crash or failover). The caller must then reset the gate
  */
 public record GateRow(long version, GateState state, boolean isValid) {
 

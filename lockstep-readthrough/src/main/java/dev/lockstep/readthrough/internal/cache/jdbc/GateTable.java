@@ -16,8 +16,7 @@ import org.jspecify.annotations.Nullable;
  * Reads the gate's row in {@code lockstep_gate}, and updates it by compare-and-set.
  *
  * <p>A database crash or failover may lose commits whose values are already cached. This class detects that, and reports the row as
- * <em>invalid</em>. The caller then <em>resets</em> the gate: it writes new epoch IDs, which
- * empties the cache. There are two checks:
+ * <em>invalid</em>. The caller then resets the gate. There are two checks:
  *
  * <ul>
  *   <li>The row's <em>server tag</em>, a hash of the identity and start time of the server that wrote it, must match the current server.
@@ -47,7 +46,7 @@ public final class GateTable {
             case MYSQL, MARIADB -> "utc_timestamp(6)"; // whatever the connection's time zone is
             case H2 -> "current_timestamp";
         };
-        // In lockstep_alive, "since" is the first valid version of the gate.
+        // read() names the columns. In lockstep_alive, "since" is the first valid version of the gate.
         readQuery = "select version, state, " + dialect.refusesWritesExpression() + ", " + dialect.serverIdExpression()
                 + (dialect.isMysql()
                         ? ", @@pseudo_thread_id, true"
@@ -72,7 +71,7 @@ public final class GateTable {
     }
 
     /**
-     * Reads the gate, and determines whether it is valid. Throws if the server refuses writes.
+     * Reads the gate, determines whether it is valid, and remembers which server has answered. Throws if that refuses writes.
      *
      * @param connection a connection in autocommit, separate from the application's transactions
      */
@@ -89,7 +88,7 @@ public final class GateTable {
             String server = row.getString(4);
             String sessionId = row.getString(5);
             boolean hasAliveRow = row.getBoolean(6);
-            String currentTag = currentServerTag(connection, sessionId, server);
+            String currentTag = recordSessionAndGetTag(connection, sessionId, server);
             if (refusesWrites) {
                 throw SqlErrors.readOnlyError();
             }
@@ -109,8 +108,8 @@ public final class GateTable {
         }
     }
 
-    /** Cached per session, since querying the start time costs MySQL far more than reading a row. */
-    private String currentServerTag(Connection connection, String sessionId, String server) throws SQLException {
+    /** Computes the tag only if the connection, session or server is new: querying the start time costs MySQL far more than a row. */
+    private String recordSessionAndGetTag(Connection connection, String sessionId, String server) throws SQLException {
         ServerSession current = serverSession;
         if (current == null || !current.equals(new ServerSession(connection, sessionId, server, current.serverTag))) {
             current = new ServerSession(connection, sessionId, server, computeServerTag(connection, server));
@@ -179,7 +178,7 @@ public final class GateTable {
         }
     }
 
-    /** The column {@code server} holds the version of the tables. */
+    /** Despite its name, the column {@code server} holds the version of the tables' layout, which is 2. */
     private void upsertAliveRow(Connection connection, long sinceVersion) throws SQLException {
         String row = " into lockstep_alive (id, server, since) values (1, 2, ?)";
         try (PreparedStatement upsert = connection.prepareStatement(

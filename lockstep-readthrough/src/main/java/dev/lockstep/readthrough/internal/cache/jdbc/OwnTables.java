@@ -17,7 +17,7 @@ public record OwnTables(Dialect dialect, String schema) {
 
     private static final Pattern TABLE = Pattern.compile("\\blockstep_(gate|alive|lock)\\b");
 
-    /** As the migration's last lines have it. */
+    /** The migration ends with comments such as {@code -- grant select on lockstep_gate to ...}. Group 1 lacks only the user. */
     private static final Pattern GRANT = Pattern.compile("(?m)^-- (grant .* to) \\.\\.\\.$");
 
     public static OwnTables of(Connection connection) throws SQLException {

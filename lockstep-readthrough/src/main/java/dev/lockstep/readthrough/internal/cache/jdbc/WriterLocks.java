@@ -134,7 +134,7 @@ public final class WriterLocks {
             if (missing > 0) {
                 throw missingRowsError(missing + " of the " + lockIds.cardinality() + " requested rows");
             }
-            return new Acquisition(server, false);
+            return new Acquisition(server, /* hasWrittenNothing= */ false);
         }
     }
 
@@ -235,8 +235,7 @@ public final class WriterLocks {
     /** If the database always rejects the readers' query, every lock would appear held forever. */
     private void verifyLockQuery(Connection connection) throws SQLException {
         try {
-            // Try the query with lock 0.
-            findFree(connection, BitSet.valueOf(new long[] {1}));
+            findFree(connection, BitSet.valueOf(new long[] {1})); // any lock will do; this is lock 0
         } catch (SQLException e) {
             if (e instanceof DatabaseException translated && translated.reason() == Reason.TABLE_LOCKED) {
                 return;

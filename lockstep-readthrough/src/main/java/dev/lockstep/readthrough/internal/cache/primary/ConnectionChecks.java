@@ -13,11 +13,12 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whether a value read on an application connection may be cached. The value must be committed, and must have been read after the
- * cache lookup checked for concurrent writers. If that is uncertain, it is not cached.
+ * Decides whether a value that was read on an application's connection may be cached. It must be committed, and must have been read on the
+ * primary after the cache lookup checked for concurrent writers. This class checks the connection's isolation, and provides the {@link
+ * PrimaryVerifier} that checks its server.
  *
- * <p>Never-older caches poll the gate. The server that returns this row is taken as the primary. Soon-equal caches have no gate, so for
- * them any writable server counts as a primary.
+ * <p>There are two verifiers. For that of the gate, the primary is the server that returns the gate's row. Soon-equal caches have no gate,
+ * so for the <em>gateless</em> one any writable server is a primary.
  */
 public final class ConnectionChecks {
 
@@ -55,7 +56,7 @@ public final class ConnectionChecks {
     /** Physical connections whose isolation was checked. */
     private final Map<Connection, Boolean> isolationChecked = Sql.newWeakConnectionMap();
 
-    /** Keyed by physical connection. */
+    /** By physical connection. Callers keep their results here, to skip the next check while the primary is unchanged. */
     public final Map<Connection, LastCheck> lastChecks = Sql.newWeakConnectionMap();
 
     /** @param gateVerifier supplies null while this database has no never-older cache */
@@ -76,7 +77,7 @@ public final class ConnectionChecks {
         }
     }
 
-    /** Returns the verifier for a loader's connection; null if the database is not supported. */
+    /** The verifier for a loader; null if the database is not supported. For a never-older cache, also checks the isolation level. */
     public @Nullable PrimaryVerifier verifierForLoad(Connection connection, Agreement agreement) throws SQLException {
         if (agreement == Agreement.NEVER_OLDER) {
             checkIsolationOnce(connection);
@@ -110,7 +111,7 @@ public final class ConnectionChecks {
         return verifier == null || verifier.allReadsReachPrimary();
     }
 
-    /** Null if no connection has been checked yet. */
+    /** The gate's verifier if there is one, else the gateless one; null if no connection has been checked yet. */
     public @Nullable PrimaryVerifier currentVerifier() {
         PrimaryVerifier gated = gateVerifier.get();
         return gated == null ? gatelessVerifier : gated;
@@ -142,6 +143,7 @@ public final class ConnectionChecks {
         return detected;
     }
 
+    /** As {@link #currentVerifier}, but creates the gateless one if necessary. */
     public PrimaryVerifier verifierFor(Connection connection) throws SQLException {
         PrimaryVerifier gated = gateVerifier.get();
         return gated == null ? getOrCreateGatelessVerifier(connection) : gated;

@@ -59,7 +59,6 @@ public final class GatePrimaryTracker extends PrimaryTracker {
     /** Limits how often the dedicated connection is replaced. Guarded by that connection's lock. */
     private DiscardBudget discardBudget;
 
-    /** @param tryReadGate reads the gate, which calls {@link #onGateRead}, and returns whether it succeeded */
     public GatePrimaryTracker(
             Dialect dialect, GateTable table, String schema, BooleanSupplier tryReadGate, LongSupplier nanoClock) {
         super(dialect, nanoClock);
@@ -82,13 +81,13 @@ public final class GatePrimaryTracker extends PrimaryTracker {
     public void onGateRead(Connection connection, GateRow row, long queriedAtNanos) throws DatabaseException {
         String rowServer = table.server();
         RowVersion previousRow = latestRow;
-        boolean superseded = !previousRow.server.equals(rowServer) && previousRow.version >= row.version();
-        // This server was the primary and has not restarted, but another server has written the gate since. Reject the
-        // connection, until the budget for reconnects is exhausted.
-        if (table.serverTag().equals(tagByServer.get(rowServer)) && (superseded || table.wasWrittenElsewhere())) {
+        boolean wasPrimarySinceStart = table.serverTag().equals(tagByServer.get(rowServer));
+        boolean otherHasNewerRow = !previousRow.server.equals(rowServer) && previousRow.version >= row.version();
+        // The two signs of a switchover. Reject the connection, until the budget for reconnects is exhausted.
+        if (wasPrimarySinceStart && (otherHasNewerRow || table.wasWrittenElsewhere())) {
             if (!discardBudget.countAndCheckExhausted(rowServer, connection)) {
                 if (rowServer.equals(primaryServer)) {
-                    setPrimary("");
+                    setPrimary(""); // deposed, and the next one is not known yet
                 }
                 throw new DatabaseException(
                         Reason.REPLICA,
@@ -98,13 +97,12 @@ public final class GatePrimaryTracker extends PrimaryTracker {
             tagByServer.remove(rowServer);
         }
         discardBudget = new DiscardBudget(dialect);
-        // A valid row has this server's own tag.
-        if (row.isValid()) {
+        if (row.isValid()) { // it then has this server's own tag
             tagByServer.put(rowServer, table.serverTag());
         }
         setPrimary(rowServer);
         synchronized (this) {
-            if (latestRow.equals(previousRow)) {
+            if (latestRow.equals(previousRow)) { // unless tryAcceptSuccessor() has found a later one meanwhile
                 latestRow = new RowVersion(rowServer, row.version());
             }
         }
@@ -136,12 +134,11 @@ public final class GatePrimaryTracker extends PrimaryTracker {
     @Override
     boolean isPrimary(String server) {
         if (!isCurrent()) {
-            isPrimaryAvailable(); // rereads the gate, which updates primaryServer
+            rereadGate();
         }
         return server.equals(primaryServer);
     }
 
-    /** Returns the role of the server that answered on an application connection. */
     @Override
     public ReadOrigin classify(String server, boolean readOnly) {
         if (readOnly) {
@@ -150,12 +147,11 @@ public final class GatePrimaryTracker extends PrimaryTracker {
                     ? new ReadOrigin(ReadOrigin.Kind.FORMER_PRIMARY, server)
                     : classifyNonPrimary(server);
         }
-        boolean primaryAvailable = server.equals(primaryServer) || isPrimaryAvailable();
-        if (server.equals(primaryServer)) {
+        boolean primaryAvailable = server.equals(primaryServer) || rereadGate();
+        if (server.equals(primaryServer)) { // perhaps only since that read
             return new ReadOrigin(ReadOrigin.Kind.PRIMARY, server);
         }
-        // If the dedicated connection is down, the primary is changing, and this connection has found the new one
-        // first.
+        // Without a primary, one is being replaced, and this connection has found the new one first.
         return primaryAvailable || formerPrimaries.contains(server)
                 ? classifyNonPrimary(server)
                 : new ReadOrigin(ReadOrigin.Kind.SUCCESSOR, server);
@@ -178,13 +174,18 @@ public final class GatePrimaryTracker extends PrimaryTracker {
         } catch (SQLException e) {
             return false;
         }
-        isPrimaryAvailable(); // rereads the gate, which deposes the current primary
+        rereadGate(); // finds its row outdated, which deposes the current primary
         acceptedSuccessors.add(server);
         return true;
     }
 
     @Override
     public boolean isPrimaryAvailable() {
+        return rereadGate();
+    }
+
+    /** Updates {@link #primaryServer} through {@link #onGateRead}. Returns whether the read has succeeded. */
+    private boolean rereadGate() {
         return tryReadGate.getAsBoolean();
     }
 
@@ -216,7 +217,7 @@ public final class GatePrimaryTracker extends PrimaryTracker {
     void awaitCurrent() {
         while (!primaryServer.isEmpty()
                 && !isCurrent()
-                && !isPrimaryAvailable()
+                && !rereadGate()
                 && !Thread.currentThread().isInterrupted()) {
             Long sinceNanos = disconnectedSinceNanos;
             if (sinceNanos == null) {

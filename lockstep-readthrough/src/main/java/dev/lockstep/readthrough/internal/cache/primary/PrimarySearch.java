@@ -60,12 +60,12 @@ public final class PrimarySearch {
         /** Whether to search again after failures at this server. The backoff is (time spent failing - 10 s) / 4, and at most 30 s. */
         private boolean isRetryDue(String server) {
             Failure failure = failureByServer.get(server);
-            return failure == null
-                    || failure.primaryChangeCount != tracker.changeCount()
-                    || tracker.nanoClock.getAsLong() - failure.lastAtNanos
-                            >= Math.min(
-                                    (failure.lastAtNanos - failure.firstAtNanos - NO_BACKOFF_PERIOD_NANOS) / 4,
-                                    MAX_BACKOFF_NANOS);
+            if (failure == null || failure.primaryChangeCount != tracker.changeCount()) {
+                return true;
+            }
+            long failingNanos = failure.lastAtNanos - failure.firstAtNanos;
+            long backoffNanos = Math.min((failingNanos - NO_BACKOFF_PERIOD_NANOS) / 4, MAX_BACKOFF_NANOS);
+            return tracker.nanoClock.getAsLong() - failure.lastAtNanos >= backoffNanos;
         }
     }
 
@@ -97,21 +97,19 @@ public final class PrimarySearch {
         primaryChangeCount = tracker.changeCount();
     }
 
-    /** Aborts the connection if another one may reach the primary, and returns whether it did. */
+    /** Aborts the connection if another one may reach the primary, and returns whether it did. Else the caller keeps the connection. */
     public boolean discardIfWrongServer(Connection connection, ReadOrigin origin) {
         boolean isWrong = switch (origin.kind()) {
             case PRIMARY, SUCCESSOR, SPLIT_BY_PROXY -> false;
             case FORMER_PRIMARY -> true;
             case OTHER -> goal != Goal.NO_FORMER_PRIMARY;
         };
-        if (!isWrong
-                || failed
-                || (goal != Goal.NO_REPLICA && failures.isIntendedReplica(origin.server()))
-                || !failures.isRetryDue(origin.server())) {
+        boolean isTolerated = goal != Goal.NO_REPLICA && failures.isIntendedReplica(origin.server());
+        if (!isWrong || failed || isTolerated || !failures.isRetryDue(origin.server())) {
             return false;
         }
         if (discardBudget.countAndCheckExhausted(origin.server(), connection)) {
-            boolean intended = tracker.isPrimaryAvailable();
+            boolean intended = tracker.isPrimaryAvailable(); // may query, and so notice another primary
             if (primaryChangeCount == tracker.changeCount()) {
                 failed = true;
                 failures.add(origin.server(), primaryChangeCount, intended);

@@ -11,10 +11,7 @@ import java.util.function.LongSupplier;
 /** Tracks which database server is the primary, and which ones were before, so that values read from other servers are not cached. */
 public abstract sealed class PrimaryTracker permits GatePrimaryTracker, WritablePrimaryTracker {
 
-    /**
-     * How long pooled connections are assumed to lead to a replica after a sign of one. Twice HikariCP's default maximum connection
-     * lifetime.
-     */
+    /** How long after a sign of a replica pooled connections may still lead there: twice HikariCP's default connection lifetime. */
     private static final long REPLICA_SUSPICION_NANOS = TimeUnit.HOURS.toNanos(1);
 
     final Dialect dialect;
@@ -38,9 +35,7 @@ public abstract sealed class PrimaryTracker permits GatePrimaryTracker, Writable
     /** Whether a primary is available now. May query the database. */
     public abstract boolean isPrimaryAvailable();
 
-    /**
-     * Whether the tracker is up to date: no transaction can have committed on a new primary that {@link #changeCount} does not reflect yet.
-     */
+    /** Whether no transaction can have committed on a new primary that {@link #changeCount} does not reflect yet. */
     abstract boolean isCurrent();
 
     /** Whether a server may be demoted and promoted again without any {@linkplain #changeCount change}. */

@@ -28,7 +28,6 @@ public final class PrimaryVerifier {
     /** @param forbidsDirtyReads false also if that is not known */
     public record ServerStatus(String server, boolean readOnly, boolean forbidsDirtyReads) {}
 
-    /** Knows the current and former primaries, and so can classify a server. */
     public final PrimaryTracker tracker;
     /** The servers for which discarding pooled connections did not lead to the primary. Held here for callers to share. */
     public final PrimarySearch.Failures failedSearches;
@@ -92,8 +91,8 @@ public final class PrimaryVerifier {
         if (isPrimary(readRoute)) {
             return new ReadOrigin(ReadOrigin.Kind.PRIMARY, readRoute.server);
         }
-        // Reads do not reach the known primary. If writes reach the same server, no proxy splits them, so undo the
-        // pinning.
+        // Reads do not reach the known primary. Pinning shows whether writes go elsewhere. If they do not, no proxy
+        // splits them, so undo it: the server is a replica, a former primary, or a new one.
         ReadOrigin pinned = pinToPrimary(connection);
         if (pinned.server().equals(readRoute.server)) {
             connection.rollback();
@@ -108,7 +107,7 @@ public final class PrimaryVerifier {
     public ReadOrigin pinToPrimary(Connection connection) throws SQLException {
         connection.setAutoCommit(false);
         ServerStatus writeRoute = queryStatus(connection, writeRouteQuery);
-        return classify(queryReadRoute(connection), writeRoute);
+        return recordAndClassify(queryReadRoute(connection), writeRoute);
     }
 
     public ServerStatus queryReadRoute(Connection connection) throws SQLException {
@@ -124,7 +123,7 @@ public final class PrimaryVerifier {
     public ReadOrigin originOf(Connection connection, ServerStatus readRoute) throws SQLException {
         return isPrimary(readRoute)
                 ? new ReadOrigin(ReadOrigin.Kind.PRIMARY, readRoute.server)
-                : classify(readRoute, queryStatus(connection, writeRouteQuery));
+                : recordAndClassify(readRoute, queryStatus(connection, writeRouteQuery));
     }
 
     /** Checks whether an unknown server is the new primary. The connection must not be in a transaction. */
@@ -146,7 +145,7 @@ public final class PrimaryVerifier {
         return !readRoute.readOnly && tracker.isPrimary(readRoute.server);
     }
 
-    private ReadOrigin classify(ServerStatus readRoute, ServerStatus writeRoute) {
+    private ReadOrigin recordAndClassify(ServerStatus readRoute, ServerStatus writeRoute) {
         ReadOrigin origin = tracker.classify(writeRoute.server, writeRoute.readOnly);
         if (!readRoute.server.equals(writeRoute.server)) {
             markReadWriteSplit();

@@ -29,7 +29,7 @@ public final class WritablePrimaryTracker extends PrimaryTracker {
 
     @Override
     public synchronized ReadOrigin classify(String server, boolean readOnly) {
-        boolean first = !hasSeenAnyServer;
+        boolean isFirstServer = !hasSeenAnyServer;
         hasSeenAnyServer = true;
         if (readOnly) {
             if (writableServers.remove(server)) {
@@ -39,7 +39,7 @@ public final class WritablePrimaryTracker extends PrimaryTracker {
             }
             return classifyNonPrimary(server);
         }
-        boolean isSuccessor = !first && !writableServers.contains(server);
+        boolean isSuccessor = !isFirstServer && !writableServers.contains(server);
         if (isSuccessor) {
             formerPrimaries.remove(server);
             onPrimaryChanged(); // before add(), so that a known server implies the new count

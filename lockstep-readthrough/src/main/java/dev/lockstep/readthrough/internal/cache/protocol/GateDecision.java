@@ -8,26 +8,24 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Pure functions that compute the next state of the gate from the Redis shards that this process observes.
+ * Pure functions that compute the next state of the gate from the Redis shards that this process observes. Any process that notices a
+ * difference writes the result to the database by compare-and-set.
  *
  * <p>Every change assigns a new epoch ID, so no decision can expose a stale value. But each change also empties the cache for its slots. So
- * a different replication ID is recorded
+ * a shard's new replication ID replaces the recorded one only
  *
  * <ul>
- *   <li>at once if its parent is the recorded one: a replica was promoted;
- *   <li>at once if the range has been unchanged for a while: slots have moved to another shard, or all nodes have restarted;
- *   <li>otherwise after {@link #SETTLE_NANOS}: another process has just changed or closed the range, and this one may still be connected to
- *       a deposed primary.
+ *   <li>if its parent is the recorded one: a replica was promoted;
+ *   <li>or if the range has been unchanged for {@link #SETTLE_NANOS}: slots have moved, or all nodes have restarted. Before that, another
+ *       process has just changed or closed the range, and this one may still be connected to a deposed primary.
  * </ul>
- *
- * <p>Any process that notices a difference writes the result to the database by compare-and-set.
  */
 public final class GateDecision {
 
     /** Longer than a process trusts its snapshot of the gate, so that slots stay closed while writers wait for snapshots to expire. */
     public static final long SETTLE_NANOS = Duration.ofSeconds(2).toNanos();
 
-    /** More would not fit into the row: MySQL's limit is 65,535 characters. */
+    /** More would not fit into MySQL's row of 65,535 characters. Beyond this, all slots get one epoch ID, which merges neighbours. */
     static final int MAX_SLOT_RANGES = 1000;
 
     private GateDecision() {}
@@ -51,9 +49,9 @@ public final class GateDecision {
         for (ObservedShard shard : shards) {
             gate = gate.mapSlots(
                     shard.slots(),
-                    old -> old.hasReplicationId(shard.replicationId()) || !canReplace(old, shard, snapshot, nowNanos)
-                            ? old
-                            : new SlotEpoch(old.firstSlot(), newEpochId, shard.replicationId()));
+                    old -> !old.hasReplicationId(shard.replicationId()) && canReplace(old, shard, snapshot, nowNanos)
+                            ? new SlotEpoch(old.firstSlot(), newEpochId, shard.replicationId())
+                            : old);
         }
         return gate.epochs().size() > MAX_SLOT_RANGES ? gate.withNewEpoch(newEpochId) : gate;
     }

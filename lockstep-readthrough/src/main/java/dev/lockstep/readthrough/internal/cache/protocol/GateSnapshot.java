@@ -36,14 +36,14 @@ public record GateSnapshot(GateState state, long version, long queriedAtNanos, F
         if (newState.equals(state)) {
             return new GateSnapshot(state, newVersion, newQueriedAtNanos, firstSeen);
         }
-        // A version that this process has not seen may have opened closed slots, and others may still trust it.
+        // Slots count as closed until now only if no version was skipped: a skipped one may have opened them.
         FirstSeenTimes times = newVersion == version + 1
                 ? firstSeen.forSuccessor(state, newState, repliedAtNanos)
                 : firstSeen.forState(newState, repliedAtNanos);
         return new GateSnapshot(newState, newVersion, newQueriedAtNanos, times);
     }
 
-    /** The same state, which no read may trust any more. */
+    /** The same state, backdated so that no read trusts it any more. */
     public GateSnapshot expired() {
         return new GateSnapshot(state, version, queriedAtNanos - VALIDITY_NANOS, firstSeen);
     }

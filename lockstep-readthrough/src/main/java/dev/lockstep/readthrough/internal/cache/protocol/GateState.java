@@ -9,16 +9,16 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The content of the gate, which {@link GateText} stores. An entry is valid only if it carries its slot's
- * epoch ID, and comes from a server with its slot's replication ID. A failover, which may undo deletions, changes both.
+ * The content of the gate, which {@link GateText} stores. An entry is valid only if it carries its slot's epoch ID, and comes from a server
+ * with its slot's replication ID. A failover, which may undo deletions, changes both.
  *
- * @param epochs ordered by slot; the first begins at slot 0
+ * @param epochs ordered by slot; the first begins at slot 0, and each extends to the start of the next
  * @param leases per cache, how long writers must wait for its near caches; ordered by lease ID
  * @param formats those of the processes that use the gate; ordered by number
  */
 public record GateState(List<SlotEpoch> epochs, List<NearLease> leases, List<RunningFormat> formats) {
 
-    /** The state after the migration: all slots are closed. */
+    /** The state of a row that no process has written yet: all slots are closed. */
     public static final GateState INITIAL = new GateState(List.of(new SlotEpoch(0, "0", SlotEpoch.CLOSED)));
 
     /**

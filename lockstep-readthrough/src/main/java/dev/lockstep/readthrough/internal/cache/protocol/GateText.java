@@ -11,12 +11,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The text of the column {@code lockstep_gate.state}. Its grammar is the same in every format, so that each process can read what any other
- * has written. It is empty at first, and otherwise a list of two kinds of words:
+ * has written. It is empty at first, and otherwise a list of words. All but the ranges are <em>attributes</em>, which their ID tells apart:
  *
  * <ul>
- *   <li>{@code 5461:EPOCH:REPLID} is a slot range, which extends to the start of the next.
- *   <li>{@code nearID:REVISION:MILLIS} is an attribute. Below 9000 the ID is that of a lease. From 9000 on it is 9000 plus the number of a
- *       running format, with 1 in place of MILLIS if that is leaving. From 9900 on it is reserved, and 9999 has the server tag.
+ *   <li>{@code 5461:EPOCH:REPLID} is a slot range, which extends to the start of the next. A closed one has no REPLID.
+ *   <li>{@code near17:REVISION:MILLIS}, with an ID below 9000, is the lease with that ID.
+ *   <li>{@code near9001:REVISION:0} says that processes of format 1 are running. It ends with 1 while that format is being removed.
+ *   <li>{@code near9999:TAG:0} identifies the database server that wrote the text. The other IDs from 9900 on are reserved, and skipped.
  * </ul>
  */
 public final class GateText {
@@ -46,13 +47,12 @@ public final class GateText {
                 continue;
             }
             int id = Integer.parseInt(attribute.group(1));
+            String revision = attribute.group(2);
             if (id < FIRST_FORMAT_ID) {
-                leases.add(new NearLease(id, attribute.group(2), Integer.parseInt(attribute.group(3))));
+                leases.add(new NearLease(id, revision, Integer.parseInt(attribute.group(3))));
             } else if (id < FIRST_RESERVED_ID) {
-                formats.add(new RunningFormat(
-                        id - FIRST_FORMAT_ID,
-                        attribute.group(2),
-                        attribute.group(3).equals("1")));
+                boolean isLeaving = attribute.group(3).equals("1");
+                formats.add(new RunningFormat(id - FIRST_FORMAT_ID, revision, isLeaving));
             }
         }
         return new GateState(epochs, leases, formats);

@@ -9,12 +9,11 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The format and TTL of a cache's generation tokens.
+ * The format and TTL of a cache's generation tokens. An ordinary token is only a unique ID.
  *
- * <p>In a cache that follows the database's change log, the TTL bounds staleness: each value reflects all commits that were visible
- * {@code ttlMillis} before its token expires. Such a token begins with {@code L<TTL in base 36>}, then {@code R} if a reader created it, or
- * {@code F} if a log follower did. Readers accept only tokens whose TTL is at most their own. A process that does not follow the log
- * accepts any.
+ * <p>In a cache that follows the database's change log, the token's TTL limits how stale a value can be. Such a token begins with {@code
+ * L<TTL in base 36>}, then {@code R} if a reader created it, or {@code F} if a log follower did. Processes may have different limits, so a
+ * reader accepts only tokens whose TTL is at most its own. A process that does not follow the log accepts any.
  *
  * @param prefix {@code L<TTL in base 36>}; empty unless the cache follows the log
  */
@@ -37,7 +36,7 @@ public record GenerationPolicy(String prefix, long ttlMillis) {
 
     public boolean accepts(String token) {
         if (prefix.isEmpty() || (token.startsWith(prefix) && token.startsWith("F", prefix.length()))) {
-            return true;
+            return true; // the usual cases, without the cost of the pattern
         }
         Matcher matcher = FOLLOWED_TOKEN.matcher(token);
         return matcher.matches() && Long.parseLong(matcher.group(1), Character.MAX_RADIX) <= ttlMillis;
@@ -51,7 +50,7 @@ public record GenerationPolicy(String prefix, long ttlMillis) {
         return token != null && accepts(token) ? token : null;
     }
 
-    /** For short-lived namespaces: their tokens must outlive most values, but need not stay in Redis for a year. */
+    /** For short-lived namespaces: tokens live 100 times as long as values, and at least an hour, but need not stay for a year. */
     public static GenerationPolicy forExpiry(long expiryMillis) {
         return new GenerationPolicy(
                 "", Math.min(LONG_LIVED.ttlMillis, Math.max(TimeUnit.HOURS.toMillis(1), 100 * expiryMillis)));

@@ -73,15 +73,15 @@ public record InvalidationState(
     public InvalidationState afterDelete(
             Map<Integer, String> replicationIdBySlot, GateSnapshot snapshot, boolean mayRetry) {
         GateState gate = snapshot.state();
-        GateState before = gateAtLock == null ? gate : gateAtLock;
+        GateState firstGate = gateAtLock == null ? gate : gateAtLock;
         Set<Integer> remaining = new TreeSet<>();
         Long latestNanos = epochsKnownSinceNanos;
         for (int slot : pendingSlots) {
             GateState.SlotEpoch epoch = gate.epochAt(slot);
             if (epoch.isClosed()
                     || epoch.hasReplicationId(replicationIdBySlot.getOrDefault(slot, ""))
-                    || !epoch.epochId().equals(before.epochAt(slot).epochId())) {
-                // The slot is done. The final wait counts from the most recently seen epoch of any slot.
+                    || !epoch.epochId().equals(firstGate.epochAt(slot).epochId())) {
+                // The slot is done, by one of the header's three cases. The final wait counts from the newest epoch.
                 long knownSinceNanos = snapshot.knownSinceNanos(epoch);
                 if (latestNanos == null || knownSinceNanos - latestNanos > 0) {
                     latestNanos = knownSinceNanos;
@@ -92,11 +92,11 @@ public record InvalidationState(
         }
         return remaining.isEmpty()
                 ? new InvalidationState(Step.WAIT, Set.of(), null, latestNanos)
-                : new InvalidationState(mayRetry ? Step.DELETE : Step.CLOSE_SLOTS, remaining, before, latestNanos);
+                : new InvalidationState(mayRetry ? Step.DELETE : Step.CLOSE_SLOTS, remaining, firstGate, latestNanos);
     }
 
     /** Takes the gate as it is after {@link Step#CLOSE_SLOTS}, whichever process changed it. */
     public InvalidationState afterCloseSlots(GateSnapshot snapshot) {
-        return afterDelete(Map.of(), snapshot, true);
+        return afterDelete(Map.of(), snapshot, /* mayRetry= */ true);
     }
 }

@@ -3,8 +3,7 @@ package dev.lockstep.readthrough.internal.cache.protocol;
 import java.time.Duration;
 
 /**
- * How long the near caches of one cache may still serve a key after its deletion in Redis. A writer waits this long between the deletion
- * and its commit.
+ * The lease of one cache's near caches. A writer waits this long between its deletion in Redis and its commit.
  *
  * <p>Processes may have different settings, so the lease is stored in the gate. A process may see a change up to one <em>validity
  * period</em> ({@link GateSnapshot#VALIDITY_NANOS}) late. So after a process first sees a new revision:

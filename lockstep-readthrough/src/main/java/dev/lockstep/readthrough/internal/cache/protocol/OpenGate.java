@@ -4,11 +4,7 @@ import dev.lockstep.readthrough.Agreement;
 import java.util.BitSet;
 import java.util.List;
 
-/**
- * The no-op {@link Gate} of {@link Agreement#SOON_EQUAL} caches. A real gate queries the database to reject Redis entries from before a
- * failover, and to detect concurrent writers by their locks. This one trusts every Redis primary and reports all locks as free, so it needs
- * nothing in the database.
- */
+/** The {@link Gate} of soon-equal caches. It trusts every Redis primary and reports all locks as free, so it needs no database. */
 public enum OpenGate implements Gate {
     INSTANCE;
 

@@ -58,9 +58,7 @@ public record ReadState(
         CHECK_LOCKS,
         /** Load the value without writing, in autocommit or from a snapshot that begins now. If that fails, remove the claim. */
         LOAD,
-        /**
-         * Store the value by compare-and-set, which fails if a writer has deleted the key meanwhile. Nobody needs to wait for the reply.
-         */
+        /** Store the value by compare-and-set, which fails if a writer has deleted the key. Nobody needs to wait for the reply. */
         FILL,
         /** The payload is a valid cached value. */
         HIT,
@@ -70,10 +68,7 @@ public record ReadState(
         LOAD_UNCACHED
     }
 
-    /**
-     * Begins a read with a current state of the gate. If the gate has closed either slot (disabled caching for it), the read bypasses
-     * Redis.
-     */
+    /** Begins a read with a current state of the gate. If either slot is closed, the read bypasses Redis. */
     public static ReadState start(
             GateState gate, int keySlot, int generationSlot, String readId, GenerationPolicy generationPolicy) {
         SlotEpoch keyEpoch = gate.epochAt(keySlot);
@@ -158,7 +153,7 @@ public record ReadState(
         return transitionTo(Step.CLAIM_INVALID_ENTRY, keyEntry, generationEntry);
     }
 
-    /** Pass false if the check failed. */
+    /** Takes the result of {@link Step#CHECK_LOCKS}. A check that has failed counts as a held lock. */
     public ReadState afterLockCheck(boolean locksFree) {
         return locksFree ? transitionTo(Step.LOAD, keyEntry, generationEntry) : bypassRedis();
     }

@@ -1,8 +1,7 @@
 package dev.lockstep.readthrough.internal.cache.protocol;
 
 /**
- * The gate's record that processes of one <em>format</em> use it. A format is a way to name keys and locks, so processes of different
- * formats miss each other's evictions.
+ * The gate's record that processes of one format use it.
  *
  * @param revision a random ID. While the gate lists several formats, processes keep changing their own to show that they still run
  * @param isLeaving whether another process has begun to remove it. Its writers must then join again before they commit

@@ -4,15 +4,14 @@ import dev.lockstep.readthrough.internal.cache.format.EntryFormat;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The pure decisions of a <em>stale read</em>, which returns a cached value while the database cannot be reached.
+ * The pure decisions of a stale read.
  *
- * <p>A stale read validates the entries in Redis by the last snapshot of the gate, although that has expired. It writes
- * nothing. So it still notices each deletion in its Redis, and each failover, which may undo deletions. It misses the
- * commits of writers that have changed the gate instead of deleting, and those that only a follower of the log would report.
+ * <p>A stale read validates the entries in Redis by the last snapshot of the gate, although that has expired. It writes nothing. So it
+ * still notices each deletion in its Redis, and each failover, which may undo deletions. It misses the commits of writers that have changed
+ * the gate instead of deleting, and those that only a follower of the log would report.
  *
  * <p>The tokens of a followed cache expire without a follower. Extending them would break the bound for other processes. Ignoring a missing
- * token would undo a clear, which deletes it. So a token that is about to expire is <em>retired</em>: it stays at its key, where a clear
- * still deletes it, in a form that other reads take for a missing token.
+ * token would undo a clear, which deletes it. So a token that is about to expire is retired, and a clear still deletes it.
  *
  * @param limitNanos for how long after the last read of the gate
  */

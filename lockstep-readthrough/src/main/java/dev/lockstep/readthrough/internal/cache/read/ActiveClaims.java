@@ -12,8 +12,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks and renews this process's claims: the placeholders that readers set at Redis keys while they load the values. A claim has a short
- * TTL, so that a dead process does not block a key for long. It is renewed while its load runs, up to the cache's maximum load time.
+ * Tracks and renews this process's claims. A claim has a short TTL, so that a dead process does not block a key for long. It is renewed
+ * while its load runs, up to the cache's maximum load time.
  */
 final class ActiveClaims {
 

@@ -20,7 +20,7 @@ final class BypassTracker {
     static final long MIN_BYPASS_NANOS = TimeUnit.SECONDS.toNanos(2);
     private static final long MAX_BYPASS_NANOS = TimeUnit.SECONDS.toNanos(8);
     private static final long WINDOW_NANOS = TimeUnit.SECONDS.toNanos(1);
-    /** Keys are hashed into a fixed number of buckets, which bounds memory use. */
+    /** Keys are hashed into a fixed number of buckets, which bounds memory use. A bucket tracks one key at a time. */
     private static final int BUCKET_COUNT = 1024;
 
     /** A key is observed from its first miss, then perhaps bypassed, and then observed again. */
@@ -37,7 +37,7 @@ final class BypassTracker {
         final String key;
         final long startNanos;
         /** The length of the bypass that precedes this window; 0 if there is none. */
-        final long bypassNanos;
+        final long lastBypassNanos;
 
         long lastMissNanos;
         int misses;
@@ -45,10 +45,10 @@ final class BypassTracker {
         long totalReadNanos;
         long minLoadNanos = NO_LOAD;
 
-        Observed(String key, long startNanos, long bypassNanos) {
+        Observed(String key, long startNanos, long lastBypassNanos) {
             this.key = key;
             this.startNanos = startNanos;
-            this.bypassNanos = bypassNanos;
+            this.lastBypassNanos = lastBypassNanos;
             lastMissNanos = startNanos;
         }
 
@@ -56,7 +56,7 @@ final class BypassTracker {
             return nowNanos - startNanos > WINDOW_NANOS;
         }
 
-        /** Returns whether the cache costs more than it saves. Readers that wait for the same load are one miss. */
+        /** Counts a read, and returns whether the cache costs more than it saves. Overlapping misses share a load, and count as one. */
         synchronized boolean recordRead(long readStartNanos, long nowNanos, boolean missed, long loadNanos) {
             reads++;
             totalReadNanos += nowNanos - readStartNanos;
@@ -70,8 +70,8 @@ final class BypassTracker {
             return misses >= MISS_THRESHOLD && totalReadNanos / reads > minLoadNanos;
         }
 
-        synchronized boolean isHot() {
-            return misses > 1 || bypassNanos > 0;
+        synchronized boolean isOftenMissed() {
+            return misses > 1 || lastBypassNanos > 0;
         }
     }
 
@@ -100,18 +100,18 @@ final class BypassTracker {
         }
         Observed window = state instanceof Observed observed && !observed.isExpired(nowNanos) ? observed : null;
         if (window == null || !window.key.equals(key)) {
-            // Only a miss starts a window, and it does not displace that of another frequently missed key.
-            if (!missed || (window != null && window.isHot())) {
+            // Only a miss starts a window, and only if the bucket is not in use by another key that is often missed.
+            if (!missed || (window != null && window.isOftenMissed())) {
                 return false;
             }
-            window = new Observed(key, readStartNanos, 0);
+            window = new Observed(key, readStartNanos, /* lastBypassNanos= */ 0);
             states.set(bucket, window);
         }
         if (!window.recordRead(readStartNanos, nowNanos, missed, loadNanos)) {
             return false;
         }
         // Consecutive bypasses double in length.
-        startBypass(key, nowNanos, Math.clamp(2 * window.bypassNanos, MIN_BYPASS_NANOS, MAX_BYPASS_NANOS));
+        startBypass(key, nowNanos, Math.clamp(2 * window.lastBypassNanos, MIN_BYPASS_NANOS, MAX_BYPASS_NANOS));
         return true;
     }
 

@@ -32,8 +32,8 @@ final class ClaimWait {
     boolean await(long nowNanos, @Nullable CompletableFuture<Void> localClaimEnded, BooleanSupplier hasOlderLoad) {
         long remainingNanos = deadlineNanos - nowNanos;
         if (remainingNanos <= 0) {
-            // The loader runs one load per key at a time, so giving up would only queue behind an older one. Wait until
-            // that load and its claim have ended, and read the key once more.
+            // Past the deadline, giving up is useless while an older load of this process runs: the loader would queue
+            // behind it. So wait on until that load and its claim have ended, and then allow one more read.
             boolean wasExtended = isExtended;
             isExtended = hasOlderLoad.getAsBoolean() || (wasExtended && localClaimEnded != null);
             if (!(isExtended || wasExtended) || Thread.currentThread().isInterrupted()) {

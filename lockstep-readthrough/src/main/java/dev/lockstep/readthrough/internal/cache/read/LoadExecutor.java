@@ -29,9 +29,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Runs a cache's loader on connections of the application's pool, after checking whether they lead to the database's primary.
  *
- * <p>Concurrent loads of a key are coalesced within this process. A caller shares only a load that began after its own read, since an
- * earlier load may have missed a commit. The result must also be cacheable. In a never-older (strongly consistent) cache, only the
- * primary's results are cacheable. A soon-equal cache that accepts replicas also shares and caches their results, which may be stale.
+ * <p>This process runs one load of a key at a time, and concurrent callers share its result. A caller shares only a cacheable result, and
+ * only of a load that began after its own read, since an earlier load may have missed a commit.
  */
 public final class LoadExecutor<K, V> {
 
@@ -56,8 +55,8 @@ public final class LoadExecutor<K, V> {
         T run(Connection connection) throws Exception;
     }
 
-    /** @param verifier null if the statements need not be logged */
-    private record Work<T>(@Nullable LoadVerifier verifier, Query<T> query) {}
+    /** @param sqlVerifier null if the statements need not be logged */
+    private record Work<T>(@Nullable LoadVerifier sqlVerifier, Query<T> query) {}
 
     private final DataSource dataSource;
     private final Loader<K, V> loader;
@@ -89,12 +88,12 @@ public final class LoadExecutor<K, V> {
      * Loads a key, or shares a running load that began after {@code startedAfterNanos} if its result is cacheable. Waits for an older load
      * to end first.
      */
-    LoadResult<String> load(K key, long startedAfterNanos, @Nullable LoadVerifier verifier) {
+    LoadResult<String> load(K key, long startedAfterNanos, @Nullable LoadVerifier sqlVerifier) {
         while (true) {
             InFlightLoad ownLoad = new InFlightLoad(nanoClock.getAsLong(), new CompletableFuture<>());
             InFlightLoad otherLoad = inFlightByKey.putIfAbsent(key, ownLoad);
             if (otherLoad == null) {
-                return loadAndShare(key, ownLoad, verifier);
+                return loadAndShare(key, ownLoad, sqlVerifier);
             }
             Throwable failure =
                     otherLoad.result.handle((loaded, thrown) -> thrown).join();
@@ -103,18 +102,17 @@ public final class LoadExecutor<K, V> {
                     throw toUnchecked(failure);
                 }
                 LoadResult<String> shared = otherLoad.result.join();
-                // Do not loop after an uncacheable result: while replicas answer, each caller would queue behind all
-                // earlier callers.
-                return shared.cacheable() ? shared : loadDirectly(key, verifier);
+                // While replicas answer, another round would queue each caller behind all earlier ones.
+                return shared.cacheable() ? shared : loadDirectly(key, sqlVerifier);
             }
         }
     }
 
-    private LoadResult<String> loadAndShare(K key, InFlightLoad ownLoad, @Nullable LoadVerifier verifier) {
+    private LoadResult<String> loadAndShare(K key, InFlightLoad ownLoad, @Nullable LoadVerifier sqlVerifier) {
         try {
             LoadResult<String> loaded;
             try {
-                loaded = loadDirectly(key, verifier);
+                loaded = loadDirectly(key, sqlVerifier);
             } finally {
                 inFlightByKey.remove(key);
             }
@@ -133,16 +131,16 @@ public final class LoadExecutor<K, V> {
     }
 
     /** Loads as a caller without a cache would: at once, and without sharing the result. */
-    LoadResult<String> loadDirectly(K key, @Nullable LoadVerifier verifier) {
+    LoadResult<String> loadDirectly(K key, @Nullable LoadVerifier sqlVerifier) {
         loadCount.increment();
         return withVerifiedConnection(
-                new Work<>(verifier, connection -> Payload.encode(loader.load(connection, key), codec)));
+                new Work<>(sqlVerifier, connection -> Payload.encode(loader.load(connection, key), codec)));
     }
 
     /** The payloads of many keys, loaded together. */
-    LoadResult<Map<K, String>> loadAll(Set<K> keys, @Nullable LoadVerifier verifier) {
+    LoadResult<Map<K, String>> loadAll(Set<K> keys, @Nullable LoadVerifier sqlVerifier) {
         loadCount.add(keys.size());
-        return withVerifiedConnection(new Work<>(verifier, connection -> {
+        return withVerifiedConnection(new Work<>(sqlVerifier, connection -> {
             Map<K, V> values = loader.loadAll(connection, new LinkedHashSet<>(keys));
             Map<K, String> payloads = new HashMap<>();
             keys.forEach(key -> payloads.put(key, Payload.encode(values.get(key), codec)));
@@ -181,8 +179,8 @@ public final class LoadExecutor<K, V> {
     }
 
     /**
-     * Runs the work on a pooled connection. Discards connections to other servers than the primary until the search gives up; the replica
-     * policy then decides whether the work may run and its result be cached.
+     * Runs the work on a pooled connection. A connection to another server than the primary is discarded, and the next one tried. Once that
+     * search gives up, the replica policy either throws, or says whether the result may be cached.
      */
     private <T> LoadResult<T> withVerifiedConnection(Work<T> work) {
         if (agreement == Agreement.NEVER_OLDER) {
@@ -195,13 +193,11 @@ public final class LoadExecutor<K, V> {
                 try {
                     long startNanos = nanoClock.getAsLong();
                     PrimaryVerifier verifier = prepareConnection(connection, autocommit);
-                    // No verifier exists for an unsupported database, which only soon-equal caches allow. Its results
-                    // are cacheable.
+                    // An unsupported database cannot be checked. Only soon-equal caches allow one.
                     if (verifier == null) {
-                        return runTimed(work, connection, true, startNanos);
+                        return runTimed(work, connection, /* cacheable= */ true, startNanos);
                     }
-                    // Queries which server answers. hasAllCommits() is true for the known primary, and for a newly
-                    // promoted one.
+                    // The server has all commits if it is the known primary, or a newly promoted one.
                     ReadOrigin origin = verifier.prepareForLoad(connection);
                     if (origin.hasAllCommits()) {
                         replicaPolicy.onPrimaryFound();
@@ -215,11 +211,8 @@ public final class LoadExecutor<K, V> {
                             ? new PrimarySearch(verifier.failedSearches, replicaPolicy.searchGoal())
                             : search;
                     if (!search.discardIfWrongServer(connection, origin)) {
-                        return runTimed(
-                                work,
-                                connection,
-                                replicaPolicy.checkCacheable(origin, verifier.tracker.hasEverSeenPrimary()),
-                                startNanos);
+                        boolean cacheable = replicaPolicy.admitLoad(origin, verifier.tracker.hasEverSeenPrimary());
+                        return runTimed(work, connection, cacheable, startNanos);
                     }
                 } finally {
                     restore(connection, autocommit);
@@ -230,6 +223,7 @@ public final class LoadExecutor<K, V> {
         }
     }
 
+    /** Turns autocommit on, and returns what can tell the connection's server; null if the database is not supported. */
     private @Nullable PrimaryVerifier prepareConnection(Connection connection, boolean autocommit) throws SQLException {
         if (!autocommit) {
             connection.setAutoCommit(true);
@@ -239,7 +233,7 @@ public final class LoadExecutor<K, V> {
 
     private <T> LoadResult<T> runTimed(Work<T> work, Connection connection, boolean cacheable, long startNanos)
             throws Exception {
-        StatementLog statements = work.verifier == null ? null : work.verifier.newLog();
+        StatementLog statements = work.sqlVerifier == null ? null : work.sqlVerifier.newLog();
         T payload = statements == null ? work.query.run(connection) : runObserved(work.query, connection, statements);
         return new LoadResult<>(payload, cacheable, nanoClock.getAsLong() - startNanos, statements);
     }
@@ -248,7 +242,7 @@ public final class LoadExecutor<K, V> {
         try {
             return query.run(statements.observe(connection));
         } catch (ClassCastException e) {
-            // A proxy has only the driver's interfaces. A loader does not write, so it may run again.
+            // The observing proxy cannot be cast to a driver's class. A loader does not write, so it may run again.
             statements.markIncomplete("cast its JDBC connection or statement to a driver class, which hides its"
                     + " queries from Lockstep. Cast to an interface instead");
             return query.run(connection);

@@ -16,7 +16,7 @@ public sealed interface LookupResult<V> {
      */
     record Miss<V>(@Nullable Claim claim, ValueCodec<V> codec) implements LookupResult<V> {}
 
-    /** The right to store a loaded value at a key. It is backed by a placeholder in Redis, which a writer's invalidation deletes. */
+    /** The right to store a loaded value at a key, until a writer deletes the claim in Redis. */
     interface Claim {
 
         /** False if another caller is loading or changing the value. */

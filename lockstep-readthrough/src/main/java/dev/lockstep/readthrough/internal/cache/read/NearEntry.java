@@ -10,25 +10,17 @@ import io.lettuce.core.codec.RedisCodec;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A Redis entry held in the in-process near cache. If the codec allows callers to share one object, the value is decoded only once, on the
- * first hit. Thread-safe.
- *
- * @param <V> type of the values
- */
+/** A Redis entry in the near cache. If the codec lets callers share one object, only the first hit decodes the value. Thread-safe. */
 final class NearEntry<V> {
 
-    /**
-     * The entry's validity metadata, which precedes the encoded value. For an entry that holds no cached value, such as a loader's
-     * placeholder, it is the whole text.
-     */
+    /** The epoch ID and generation token that precede a value's payload. For a claim or a token, it is the whole text. */
     final String header;
 
     final long refreshAtMillis;
 
     final @Nullable String label;
 
-    /** Null once the value is shared. */
+    /** The encoded value; null once {@link #sharedValue} has replaced it. */
     private volatile @Nullable String payload;
 
     // Published by the write that clears the payload.
@@ -44,10 +36,7 @@ final class NearEntry<V> {
         label = metadata.label();
     }
 
-    /**
-     * Returns the value if it was stored with this fingerprint, a hash that distinguishes keys with the same Redis name. On a mismatch,
-     * returns null if the value is already decoded; otherwise decoding throws.
-     */
+    /** Returns the value if it was stored with this fingerprint. Otherwise throws, or returns null once the value is shared. */
     @Nullable
     Hit<V> valueFor(String keyFingerprint, ValueCodec<V> codec) {
         String encoded = payload;

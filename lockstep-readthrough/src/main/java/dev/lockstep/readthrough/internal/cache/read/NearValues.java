@@ -37,8 +37,7 @@ import org.jspecify.annotations.Nullable;
  * <p>A copy may outlive its deletion in Redis by one lease. Writers of a never-older cache wait that long before they commit, so nobody
  * gets an older value from here once the commit is visible.
  *
- * <p>A value is fetched in the background after a hit in Redis. Right after a load, that fetch would mostly find only the loader's
- * placeholder.
+ * <p>A value is fetched in the background after a hit in Redis, and not after its load, when Redis would often still have the claim.
  */
 public final class NearValues<K, V> implements AutoCloseable {
 
@@ -62,8 +61,7 @@ public final class NearValues<K, V> implements AutoCloseable {
         this.refreshes = refreshes;
         CacheConfig.NearSpec near = Objects.requireNonNull(spec.near());
         leaseNanos = near.lease().toNanos();
-        // Any read consistency will do: this class uses only replies that the near cache has kept, and the lease
-        // bounds their staleness.
+        // Any consistency will do: only replies that the near cache keeps are used, and the lease bounds their age.
         nearCache = NearCache.over(
                 view.codec(NearEntry.<V>codec()).reading(Consistency.any()),
                 NearCacheSpec.entries(
@@ -88,6 +86,7 @@ public final class NearValues<K, V> implements AutoCloseable {
         if (entry == null || !isCurrent(copy, keyspace, valueKey, state)) {
             return null;
         }
+        // The entry may carry other parent tokens than were predicted for this read.
         Keyspace stored = keyspace.forStoredLabel(entry.label);
         if (stored == null) {
             return null;
@@ -122,7 +121,7 @@ public final class NearValues<K, V> implements AutoCloseable {
         return payload != null;
     }
 
-    /** Null if there is no valid copy of a parent's token. */
+    /** The fingerprint that a valid entry has, by the local copies of its parents' tokens; null if one has no valid copy. */
     private @Nullable String expectedFingerprint(Keyspace keyspace, KeyText keyText, GateState state) {
         String fingerprint = keyspace.fingerprintOf(keyText);
         for (ParentToken parent : keyspace.parentTokens()) {

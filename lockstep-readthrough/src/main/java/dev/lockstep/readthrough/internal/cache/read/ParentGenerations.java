@@ -31,10 +31,7 @@ record ParentGenerations(
         UnresponsiveShards unresponsiveShards,
         TimeAndRandom timeAndRandom) {
 
-    /**
-     * Returns a parent's token from memory or from Redis, and creates it if there is no valid one. Completes with null if Redis cannot be
-     * used.
-     */
+    /** Gets a parent's token from memory or Redis, or creates it if there is no valid one. Completes with null if Redis cannot be used. */
     CompletableFuture<@Nullable String> currentGeneration(ParentToken parent) {
         RedisKey generationKey = parent.key();
         GateState state = gate.currentState();
@@ -54,8 +51,7 @@ record ParentGenerations(
         if (recent == null) {
             return fetch.get();
         }
-        // Another reader's fetch may not create the token. If it has failed, though, a second one would double the
-        // wait.
+        // Fetch again if the shared reply has no valid token, but not if Redis has failed: that would double the wait.
         return recent.thenCompose(
                 reply -> reply.isUsable() && parent.policy().validToken(reply, epoch) == null ? fetch.get() : recent);
     }
@@ -64,17 +60,17 @@ record ParentGenerations(
         RedisKey generationKey = parent.key();
         GenerationPolicy policy = parent.policy();
         long sentAtNanos = timeAndRandom.nanoClock().getAsLong();
-        String text = EntryFormat.encodeGeneration(
+        String newToken = EntryFormat.encodeGeneration(
                 epoch.epochId(), policy.readerToken(timeAndRandom.uniqueIds().get()));
         CompletionStage<EntryReply> existing = switch (parent.kind()) {
-            case CACHE -> entries.get(generationKey.key());
-            case TABLE, ROW -> entries.getOrCreate(generationKey.key(), text, policy.ttlMillis());
+            case CACHE -> entries.get(generationKey.key()); // seldom missing
+            case TABLE, ROW -> entries.getOrCreate(generationKey.key(), newToken, policy.ttlMillis());
         };
         return existing.thenCompose(reply -> {
                     if (!epoch.hasReplicationId(reply.replicationId()) || policy.validToken(reply, epoch) != null) {
-                        return CompletableFuture.completedFuture(reply);
+                        return CompletableFuture.completedFuture(reply); // from an untrusted server, or already valid
                     }
-                    return entries.compareAndSet(generationKey.key(), reply.text(), text, policy.ttlMillis());
+                    return entries.compareAndSet(generationKey.key(), reply.text(), newToken, policy.ttlMillis());
                 })
                 .thenApply(reply -> {
                     unresponsiveShards.recordReply(generationKey, reply, sentAtNanos);

@@ -45,7 +45,7 @@ final class ReadCostMonitor {
         }
     }
 
-    /** Starts a bypass if a load exceeded the cache's maximum load time, and returns whether it did. */
+    /** If a load exceeded the cache's maximum load time, bypasses its key for five times as long as it took. Returns whether it did. */
     boolean bypassIfTooSlow(RedisKey redisKey, long loadNanos) {
         long loadMillis = TimeUnit.NANOSECONDS.toMillis(loadNanos);
         if (loadMillis <= spec.maxLoadMillis()) {

@@ -29,15 +29,18 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Performs the I/O of cache reads, as directed by each key's {@link ReadState}. Each round sends the commands of a step, receives the
- * replies, and ends the hits. For the misses it checks the writers' locks and loads, or waits for another reader's load. The keys of one call
- * share a pipeline, lock check and load.
+ * Performs the I/O of cache reads. Each key has a {@code Read}, whose {@link ReadState} names the next step. Each round sends the commands
+ * of that step, receives the replies, and ends the hits. For the misses it checks the writers' locks and loads, or waits for another
+ * reader's load. The keys of one call share a pipeline, lock check and load.
+ *
+ * <p>{@link #get} and {@link #getAll} run the cache's loader. With {@link #lookUp}, the caller loads and then fills the claim.
  */
 public final class ReadExecutor<K, V> {
 
@@ -65,14 +68,13 @@ public final class ReadExecutor<K, V> {
 
     public final LongAdder waits = new LongAdder();
 
-    /** Renews this process's claims during their loads, and wakes local waiters afterwards. */
     private final ActiveClaims activeClaims;
-
     /** Lets a key bypass the cache for a while if caching makes its reads slower. */
     private final ReadCostMonitor costMonitor;
 
     private final Warnings warnings;
 
+    /** The read of one key. It <em>is held</em> once it has the claim and has found the locks free: only then may it store a value. */
     private final class Read implements LookupResult.Claim {
         final Keyspace keyspace;
         final K key;
@@ -115,6 +117,7 @@ public final class ReadExecutor<K, V> {
         /** Whether the key now has a different claim than {@link #firstOtherClaim}, so that the first load has stored nothing. */
         boolean sawLaterClaim;
 
+        /** If so, the duration of this read's own load becomes the measure for later waits. */
         boolean adaptiveWaitTimedOut;
 
         /** What the load has run; null unless the cache verifies that. */
@@ -137,7 +140,7 @@ public final class ReadExecutor<K, V> {
 
         private ReadState initialState() {
             GateState gateState = costMonitor.isBypassed(valueKey) ? null : gate.currentState();
-            // GateState.INITIAL disables caching for all slots, so the read bypasses Redis.
+            // All slots of GateState.INITIAL are closed, so the read then bypasses Redis.
             ReadState initial = ReadState.start(
                     gateState == null ? GateState.INITIAL : gateState,
                     valueKey.slot(),
@@ -157,8 +160,8 @@ public final class ReadExecutor<K, V> {
             sentAtNanos = nowNanos();
             switch (state.nextStep()) {
                 case GET_OR_CLAIM -> {
-                    // The token must come from a primary. Eventually consistent caches read it with a plain GET, so
-                    // send that first: if the same node then accepts the claim, it was still a primary.
+                    // Tokens must come from a primary, but soon-equal caches read them with a plain GET. So the claim
+                    // goes last: if the same node accepts that write, it was still a primary.
                     tokens.fetchPredicted();
                     pendingGeneration = recentGenerations.get(generationKey.key());
                     if (pendingGeneration == null) {
@@ -197,6 +200,7 @@ public final class ReadExecutor<K, V> {
             return stale != null;
         }
 
+        /** Waits for the reply to {@link #send}, advances the state, and does the bookkeeping for the step that this has led to. */
         void receive() {
             CompletionStage<EntryReply> pending = pendingReply;
             pendingReply = null;
@@ -210,8 +214,8 @@ public final class ReadExecutor<K, V> {
                     ? state.afterGetOrClaim(reply, awaitGeneration())
                     : state.afterCompareAndSet(reply);
             if (isAt(ReadState.Step.LOAD_UNCACHED)) {
-                entries.compareAndDelete(valueKey.key(), state.claim());
-                // Redis replied, so the gate may not reflect a failover yet.
+                entries.compareAndDelete(valueKey.key(), state.claim()); // in case it was set
+                // A reply that the gate does not trust may be the first sign of a failover.
                 if (reply.isUsable()) {
                     gate.pollFaster();
                 }
@@ -234,7 +238,7 @@ public final class ReadExecutor<K, V> {
                     keyspace.parents().stream().mapToInt(Keyspace::lockId));
         }
 
-        /** Fails if the entry is invalidated, or belongs to another key or another release of the application. */
+        /** Sets {@link #value}, unless a parent token has changed, or the entry is of another key or release of the application. */
         boolean tryDecode(Keyspace stored, String payload) {
             String fingerprint = tokens.fetchFingerprint(stored, keyText);
             try {
@@ -245,6 +249,7 @@ public final class ReadExecutor<K, V> {
             }
         }
 
+        /** The reply for the generation key. It counts as unavailable if a parent token is, so that the read bypasses Redis. */
         private EntryReply awaitGeneration() {
             return tokens.areAvailable() && pendingGeneration != null
                     ? pendingGeneration.join()
@@ -283,7 +288,7 @@ public final class ReadExecutor<K, V> {
         void onLoaded(String payload, LoadExecutor.LoadResult<?> load) {
             value = Payload.decode(payload, keyspace.codec(spec));
             statements = load.statements();
-            fillOrRelease(payload, Long.MAX_VALUE, load.cacheable(), load.durationNanos());
+            fillOrRelease(payload, /* maxTtlMillis= */ Long.MAX_VALUE, load.cacheable(), load.durationNanos());
         }
 
         private void fillOrRelease(String payload, long maxTtlMillis, boolean cacheable, long loadNanos) {
@@ -291,9 +296,9 @@ public final class ReadExecutor<K, V> {
             if (adaptiveWaitTimedOut) {
                 costMonitor.onLoadAfterWaitTimeout(loadNanos);
             }
-            Keyspace verified = isHeld() && cacheable && !costMonitor.bypassIfTooSlow(valueKey, loadNanos)
-                    ? tokens.verify(statements)
-                    : null;
+            boolean mayStore = isHeld() && cacheable && !costMonitor.bypassIfTooSlow(valueKey, loadNanos);
+            // The keyspace with the parent tokens that cover what the load has read; null if none were fetched.
+            Keyspace verified = mayStore ? tokens.verify(statements) : null;
             String fingerprint = verified == null ? null : tokens.fingerprint(verified, keyText);
             if (verified != null && fingerprint != null) {
                 ExpiringPayload expiring = ExpiringPayload.of(
@@ -342,8 +347,8 @@ public final class ReadExecutor<K, V> {
         }
 
         boolean mayWait() {
-            long elapsedNanos = nowNanos() - startNanos;
-            return waitMode.waitsFor(!sawLaterClaim, elapsedNanos > spec.maxWaitNanos());
+            boolean isOverdue = nowNanos() - startNanos > spec.maxWaitNanos();
+            return waitMode.waitsFor(/* isFirstLoad= */ !sawLaterClaim, isOverdue);
         }
 
         /**
@@ -358,10 +363,9 @@ public final class ReadExecutor<K, V> {
                 missed = true;
                 waits.increment();
             }
-            if (claimWait.await(
-                    nowNanos,
-                    activeClaims.completionOf(valueKey.key()),
-                    () -> usesLoader && loads.hasOlderLoadInFlight(key, startNanos))) {
+            BooleanSupplier hasOlderLoad = () -> usesLoader && loads.hasOlderLoadInFlight(key, startNanos);
+            boolean mayReadAgain = claimWait.await(nowNanos, activeClaims.completionOf(valueKey.key()), hasOlderLoad);
+            if (mayReadAgain) {
                 state = initialState();
             } else {
                 costMonitor.onWaitTimeout();
@@ -481,6 +485,7 @@ public final class ReadExecutor<K, V> {
         }
     }
 
+    /** Returns whether the read now has its value, from a valid hit or a stale read. An unusable hit sends it on to claim the key. */
     private boolean tryCompleteAsHit(Read read) {
         if (!read.isAt(ReadState.Step.HIT)) {
             return read.tryCompleteAsStale();

@@ -26,7 +26,9 @@ import org.jspecify.annotations.Nullable;
 final class ReadTokens {
 
     private final ParentGenerations generations;
+    /** Its parent tokens are the prediction. */
     private final Keyspace predicted;
+
     private final Map<String, CompletableFuture<@Nullable String>> tokensByKey = new HashMap<>();
 
     ReadTokens(ParentGenerations generations, Keyspace predicted) {
@@ -74,7 +76,7 @@ final class ReadTokens {
         return fingerprint(stored, key);
     }
 
-    /** Null if a token was not fetched. */
+    /** The fingerprint with the fetched values of this keyspace's tokens; null if one was not fetched. */
     @Nullable
     String fingerprint(Keyspace keyspace, KeyText key) {
         String fingerprint = keyspace.fingerprintOf(key);
@@ -92,7 +94,7 @@ final class ReadTokens {
         }
     }
 
-    /** Call it before a load, since only older tokens cover that. */
+    /** Waits for all requested tokens. Call it before a load: a token that is fetched later could be younger than a missed change. */
     void awaitAll() {
         tokensByKey.values().forEach(CompletableFuture::join);
     }

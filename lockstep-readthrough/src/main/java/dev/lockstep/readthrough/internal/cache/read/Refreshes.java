@@ -35,8 +35,7 @@ import org.slf4j.LoggerFactory;
  * <p>A refresh marks the value in Redis with a unique ID, loads, and replaces the marked value by compare-and-set. If a writer deletes the
  * key meanwhile, nothing is stored.
  *
- * <p>A value that cannot be refreshed now stays. A hit tries again after {@link CacheSpec#longestLoad}; otherwise the value expires as
- * usual.
+ * <p>After a failed refresh the old value stays until it expires. A hit tries again once {@link CacheSpec#longestLoad} has passed.
  */
 public final class Refreshes<K, V> {
 
@@ -63,7 +62,6 @@ public final class Refreshes<K, V> {
             LoadExecutor<K, V> loads,
             TimeAndRandom timeAndRandom,
             Executor executor) {
-
         this.spec = spec;
         this.gate = gate;
         this.entries = entries;
@@ -119,8 +117,7 @@ public final class Refreshes<K, V> {
             return;
         }
         V value = Payload.decode(loaded.payload(), spec.codec());
-        // A value lists further Redis tokens whose deletion invalidates it, such as one for its database row. Keep
-        // those from before the load, so that a deletion during the load counts.
+        // Keep the old value's parent tokens, so that a deletion of one during the load invalidates the new value.
         String fingerprint =
                 keyspace.fingerprintOf(text) + PayloadHeader.parse(oldPayload).parentTokens();
         ExpiringPayload expiring =
@@ -132,11 +129,11 @@ public final class Refreshes<K, V> {
         refreshCount.increment();
     }
 
-    /** A refresh has only the tokens of the old value. */
+    /** Whether the old value's parent tokens cover what this load has read. A refresh has fetched no others. */
     private static boolean needsSameTokens(Keyspace keyspace, String oldPayload, @Nullable StatementLog statements) {
         LoadVerifier verifier = keyspace.verifier();
         if (verifier == null || statements == null) {
-            return verifier == null;
+            return verifier == null; // without a verifier, all loads of a key need the same tokens
         }
         Keyspace verified = verifier.verify(statements, keyspace.parentTokens()::contains);
         return verified != null

@@ -15,12 +15,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * Decides whether a cache load that reaches a database replica fails, is returned uncached, or is cached; see {@link CacheSpec#replicas}.
  *
- * <p>A never-older cache fails the load, or returns the value uncached if replicas are allowed. A soon-equal cache
- * returns the value, and caches it if replicas are allowed.
+ * <p>A never-older cache fails the load, or returns the value uncached if replicas are allowed. A soon-equal cache returns the value, and
+ * caches it if replicas are allowed.
  *
  * <p>If the user has not chosen, a soon-equal cache whose DataSource has never led to a primary enters <em>replica mode</em>: it assumes
- * that replicas are intended, and caches their values. But the process may have started during a switchover. So it searches for a primary a
- * few more times, at doubling intervals, and clears the cache if it finds one.
+ * that replicas are intended, and caches their values. But the process may have started during a switchover. So a few later loads, at
+ * doubling intervals, <em>search</em> for a primary by discarding connections to replicas. If one finds it, the cache is cleared.
  */
 public final class ReplicaLoadHandler {
 
@@ -105,7 +105,7 @@ public final class ReplicaLoadHandler {
      * @param everHadPrimary whether another cache of this database has seen one
      * @throws DatabaseException if the result must not even be returned
      */
-    boolean checkCacheable(ReadOrigin origin, boolean everHadPrimary) throws DatabaseException {
+    boolean admitLoad(ReadOrigin origin, boolean everHadPrimary) throws DatabaseException {
         boolean isAllowed = Boolean.TRUE.equals(replicasAllowed);
         if (neverOlder && !isAllowed) {
             throw new DatabaseException(

@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Performs the I/O of the reads that {@link StaleIfError} allows during an outage of the database. Thread-safe. */
+/** Performs stale reads: checks a value and its tokens as for any hit, but by the last snapshot and without writing. Thread-safe. */
 public final class StaleValues<V> {
 
     private static final Logger log = LoggerFactory.getLogger(StaleValues.class);
@@ -58,9 +58,7 @@ public final class StaleValues<V> {
         this.shards = shards;
     }
 
-    /**
-     * Sends the commands for a key. The supplier waits for their replies, and gives null if there is no outage or no valid value.
-     */
+    /** Sends the commands for a key. The supplier waits for their replies, and gives null if there is no outage or no valid value. */
     Supplier<@Nullable Hit<V>> lookUp(Keyspace keyspace, KeyText keyText) {
         GateSnapshot last = outages.snapshotDuringOutage(policy);
         if (last == null) {
@@ -105,6 +103,7 @@ public final class StaleValues<V> {
         return fingerprint;
     }
 
+    /** Reads a key. A retired token reads as the token itself, if that was still valid when the outage began. */
     private CompletableFuture<EntryReply> read(RedisKey key, GateSnapshot last) {
         if (last.state().epochAt(key.slot()).isClosed() || shards.shouldSkip(key)) {
             return CompletableFuture.completedFuture(EntryReply.UNAVAILABLE);

@@ -16,41 +16,38 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Builds the Redis keys of one {@link Namespace} of a cache. Values are at {@code PREFIX:KEY}. Cheap to create, so no process keeps
- * state per namespace.
+ * One {@link Namespace} of a cache: the Redis keys of its values and tokens, and what a stored value must carry to be a hit. Immutable, and
+ * cheap to create, so no process keeps state per namespace.
  *
- * <p>A value is valid only while it carries the namespace's current generation token. So a writer clears the namespace by deleting its
- * generation keys. There are several, to spread reads over the shards of a cluster; they share one database lock.
+ * <p>Values are at {@code PREFIX:KEY}. Each carries the namespace's current generation token, so a writer clears the namespace by deleting
+ * its generation keys. There are several, to spread reads over the shards of a cluster; they share one database lock.
+ *
+ * <p>A value's fingerprint holds the {@link #parentTokens} too. In a followed cache these differ from value to value, so each read has its
+ * own copy of the keyspace, from one of the {@code with...} methods.
  */
 public final class Keyspace {
 
     private static final int GENERATION_KEY_COUNT = 16;
     private static final String STATE_PREFIX = "lockstep:cache:";
+    /** Begins each suffix that Lockstep adds to a name, such as {@link Namespace#SUFFIX}. */
+    private static final String SUFFIX_START = ":~";
 
     private final String cacheName;
     private final String namespace;
     private final String prefix;
-    /** The format and TTL of the generation tokens. */
     private final GenerationPolicy generationPolicy;
-    /**
-     * A hash of the namespace's variant; empty if it has none. A variant is a label: values stored under one variant are misses under any
-     * other.
-     */
-    private final String variantFingerprint;
+    /** A hash of the namespace's variant; empty if it has none. Values stored under one variant are misses under any other. */
+    private final String variantHash;
     /** Clearing one of these namespaces clears this one too. */
     private final List<Keyspace> parents;
-    /** The tokens of the parents, and those by which a log follower invalidates the values. */
+    /** Exactly one token for each of the parents, and then those by which a log follower invalidates the values. */
     private final List<ParentToken> parentTokens;
-
     /** Overrides the cache's codec, unless null. */
     private final @Nullable ValueCodec<?> codec;
-
-    /** @param label names the tokens of one entry; null if they follow from its key */
-    private record Labeling(@Nullable String label, LoadVerifier verifier) {}
-
-    /** Null unless loads are verified. */
-    private final @Nullable Labeling labeling;
-
+    /** Chooses the follower's tokens from the statements of a load; null if this cache does not look at them. */
+    private final @Nullable LoadVerifier verifier;
+    /** Names the tokens that the verifier has chosen; null if they follow from the key. */
+    private final @Nullable String label;
     /** Filled lazily, and shared by the keyspaces of a namespace. A race is harmless, since the elements are immutable. */
     private final @Nullable RedisKey[] generationKeys;
 
@@ -59,11 +56,12 @@ public final class Keyspace {
                 cacheName,
                 namespace,
                 generationPolicy,
-                "",
-                List.of(),
-                List.of(),
-                null,
-                null,
+                /* variantHash= */ "",
+                /* parents= */ List.of(),
+                /* parentTokens= */ List.of(),
+                /* codec= */ null,
+                /* verifier= */ null,
+                /* label= */ null,
                 new RedisKey[GENERATION_KEY_COUNT]);
     }
 
@@ -71,27 +69,29 @@ public final class Keyspace {
             String cacheName,
             String namespace,
             GenerationPolicy generationPolicy,
-            String variantFingerprint,
+            String variantHash,
             List<Keyspace> parents,
             List<ParentToken> parentTokens,
             @Nullable ValueCodec<?> codec,
-            @Nullable Labeling labeling,
+            @Nullable LoadVerifier verifier,
+            @Nullable String label,
             @Nullable RedisKey[] generationKeys) {
-        this.generationKeys = generationKeys;
-        this.codec = codec;
-        this.labeling = labeling;
         this.cacheName = cacheName;
         this.namespace = namespace;
         prefix = prefixOf(namespace);
         this.generationPolicy = generationPolicy;
-        this.variantFingerprint = variantFingerprint;
+        this.variantHash = variantHash;
         this.parents = parents;
         this.parentTokens = parentTokens;
+        this.codec = codec;
+        this.verifier = verifier;
+        this.label = label;
+        this.generationKeys = generationKeys;
     }
 
-    /** The suffix keeps the values apart from those of Spring's own cache. It follows the name, so that one ACL pattern covers both. */
+    /** Adds the suffix, unless there is one. It keeps our values apart from Spring's, and follows the name so that one ACL covers both. */
     private static String prefixOf(String namespace) {
-        return namespace.contains(":~") ? namespace : namespace + Namespace.SUFFIX;
+        return namespace.contains(SUFFIX_START) ? namespace : namespace + Namespace.SUFFIX;
     }
 
     /** The keyspace of another namespace of this cache. It uses {@code otherPolicy} unless the namespaces have the same name. */
@@ -110,34 +110,32 @@ public final class Keyspace {
                 otherParents,
                 tokensOf(otherParents, Keyspace::generationPolicy),
                 codec,
-                null,
+                /* verifier= */ null,
+                /* label= */ null,
                 sameName ? generationKeys : new RedisKey[GENERATION_KEY_COUNT]);
     }
 
-    /**
-     * The same keys, for values that also depend on the tokens of a log follower.
-     *
-     * @param policy replaces that of this namespace and of its parents
-     */
+    /** The same keys, for values that also carry a follower's tokens. The policy replaces that of this namespace and its parents. */
     public Keyspace withFollowerTokens(List<ParentToken> tokens, GenerationPolicy policy) {
-        return withTokens(tokens, policy, null);
+        List<ParentToken> allTokens = afterTokensOfParents(tokens, policy);
+        return withSameKeys(policy, allTokens, codec, /* verifier= */ null, /* label= */ null);
     }
 
     /** As {@link #withFollowerTokens}, for an entry whose label names these tokens. */
     public Keyspace withLabeledTokens(
             List<ParentToken> tokens, GenerationPolicy policy, String label, LoadVerifier verifier) {
-        return withTokens(tokens, policy, new Labeling(label, verifier));
+        return withSameKeys(policy, afterTokensOfParents(tokens, policy), codec, verifier, label);
     }
 
     /** The same keys and tokens, for an entry without a label whose load is verified. */
     public Keyspace withVerifier(LoadVerifier verifier) {
-        return withSameKeys(generationPolicy, parentTokens, codec, new Labeling(null, verifier));
+        return withSameKeys(generationPolicy, parentTokens, codec, verifier, /* label= */ null);
     }
 
-    private Keyspace withTokens(List<ParentToken> tokens, GenerationPolicy policy, @Nullable Labeling newLabeling) {
+    private List<ParentToken> afterTokensOfParents(List<ParentToken> followerTokens, GenerationPolicy policy) {
         List<ParentToken> allTokens = tokensOf(parents, parent -> policy);
-        allTokens.addAll(tokens);
-        return withSameKeys(policy, allTokens, codec, newLabeling);
+        allTokens.addAll(followerTokens);
+        return allTokens;
     }
 
     private static List<ParentToken> tokensOf(List<Keyspace> parents, Function<Keyspace, GenerationPolicy> policy) {
@@ -148,51 +146,45 @@ public final class Keyspace {
     }
 
     public Keyspace withCodec(ValueCodec<?> other) {
-        return withSameKeys(generationPolicy, parentTokens, other, labeling);
+        return withSameKeys(generationPolicy, parentTokens, other, verifier, label);
     }
 
     private Keyspace withSameKeys(
             GenerationPolicy policy,
             List<ParentToken> tokens,
             @Nullable ValueCodec<?> codec,
-            @Nullable Labeling labeling) {
+            @Nullable LoadVerifier verifier,
+            @Nullable String label) {
         return new Keyspace(
-                cacheName, namespace, policy, variantFingerprint, parents, tokens, codec, labeling, generationKeys);
+                cacheName, namespace, policy, variantHash, parents, tokens, codec, verifier, label, generationKeys);
     }
 
-    /** Null unless loads are verified. */
     public @Nullable LoadVerifier verifier() {
-        return labeling == null ? null : labeling.verifier;
+        return verifier;
     }
 
-    /** Null if the tokens follow from the key. */
     public @Nullable String label() {
-        return labeling == null ? null : labeling.label;
+        return label;
     }
 
     /** The keyspace with the tokens that a stored entry with this label must carry; null if the entry is unusable. */
     public @Nullable Keyspace forStoredLabel(@Nullable String storedLabel) {
-        return labeling == null || Objects.equals(labeling.label, storedLabel)
-                ? this
-                : labeling.verifier.keyspaceOfStored(storedLabel);
+        return verifier == null || Objects.equals(label, storedLabel) ? this : verifier.keyspaceOfStored(storedLabel);
     }
 
     /** As {@link #forStoredLabel}, but parses the payload only if this cache labels its entries. */
     public @Nullable Keyspace forStoredPayload(String payload) {
-        return labeling == null
+        return verifier == null
                 ? this
                 : forStoredLabel(PayloadHeader.parse(payload).label());
     }
 
-    /** The fingerprint of a key's entry, up to its parent tokens. */
+    /** The start of the fingerprint of a key's entry. The caller appends the current value of each of the {@link #parentTokens}. */
     public String fingerprintOf(KeyText key) {
-        boolean hasFollowerTokens = parentTokens.size() != parents.size();
-        if (!hasFollowerTokens) {
-            return key.fingerprint();
-        }
-        // Readers without parents ignore the tokens in a value, so the F hides a value with a follower's tokens from
-        // them.
-        return PayloadHeader.appendLabel(key.fingerprint() + "F", label());
+        int followerTokenCount = parentTokens.size() - parents.size();
+        // A reader that expects no parent tokens ignores those in a value. So a followed value gets an F into the part
+        // that every reader compares, which makes it a miss for readers that do not follow the log.
+        return followerTokenCount == 0 ? key.fingerprint() : PayloadHeader.appendLabel(key.fingerprint() + "F", label);
     }
 
     /** The format of the values under these keys. */
@@ -201,10 +193,10 @@ public final class Keyspace {
         return codec == null ? spec.codec() : (ValueCodec<V>) codec;
     }
 
-    /** Returns a key's Redis name and fingerprint. The fingerprint is a hash that is stored with the value, and must match on a read. */
+    /** A key's Redis name, and its part of the fingerprint, which includes the variant. */
     public KeyText textOf(Object key) {
         KeyText text = KeyText.of(key);
-        return variantFingerprint.isEmpty() ? text : new KeyText(text.name(), text.fingerprint() + variantFingerprint);
+        return variantHash.isEmpty() ? text : new KeyText(text.name(), text.fingerprint() + variantHash);
     }
 
     /**
@@ -283,7 +275,7 @@ public final class Keyspace {
         return generationKey(0).lockId();
     }
 
-    /** A hash of the cache's name. Under this ID the database records how long writers must wait for in-process caches (the lease). */
+    /** A hash of the cache's name, under which the gate records the lease of its near caches. */
     public int leaseId() {
         return RedisKey.of(STATE_PREFIX + cacheName).lockId();
     }

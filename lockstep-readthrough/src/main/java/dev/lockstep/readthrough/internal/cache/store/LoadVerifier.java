@@ -6,10 +6,11 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Chooses the follower's tokens that one entry must carry, from the statements of its load. The entry's <em>label</em> names them, so that
- * a reader can validate it whatever tokens it had predicted.
+ * Chooses, from the SQL statements of one entry's load, which of a follower's tokens the entry must carry. Only a token that was fetched
+ * before the load will do: a later one could be younger than a change that the load has missed.
  *
- * <p>A token counts only if it was fetched before the load began. Otherwise it could be younger than a change that the load has missed.
+ * <p>A read first fetches the tokens that were predicted for it. On a hit with another label it calls {@link #keyspaceOfStored}. On a miss
+ * it also fetches the {@link #fallbackTokens}, then loads while a {@link #newLog} records the statements, and last calls {@link #verify}.
  */
 public interface LoadVerifier {
 
@@ -17,12 +18,12 @@ public interface LoadVerifier {
     @Nullable
     Keyspace keyspaceOfStored(@Nullable String label);
 
-    /** The tokens to fetch after a miss, for a load that reads more than was predicted. */
+    /** Coarse tokens, such as that of a whole table, in case the load reads more than was predicted. */
     List<ParentToken> fallbackTokens();
 
     StatementLog newLog();
 
-    /** Returns a keyspace whose tokens cover these statements, and were fetched or are fallback tokens; null if there is none. */
+    /** The keyspace to store the value in, with fetched tokens that cover the statements, else fallback tokens; null to store nothing. */
     @Nullable
     Keyspace verify(StatementLog statements, Predicate<ParentToken> isFetched);
 }

@@ -68,6 +68,7 @@ public final class RedisEntries {
     private static final String COMPARE_AND_DELETE_SCRIPT =
             "if redis.pcall('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0";
 
+    /** Makes KEYS[1], if it exists, live for at least ARGV[1] milliseconds. */
     private static final String EXTEND_TTL_SCRIPT = "local there = redis.call('GET', KEYS[1])"
             + " if there and redis.call('PTTL', KEYS[1]) < tonumber(ARGV[1]) then redis.call('SET', KEYS[1], there, 'PX', ARGV[1]) end return 0";
 
@@ -81,8 +82,7 @@ public final class RedisEntries {
     private final Set<String> loggedErrorCodes = ConcurrentHashMap.newKeySet();
     private final AtomicReference<@Nullable String> lastPersistentError = new AtomicReference<>();
     /**
-     * Sends commands, and returns each result as a {@code Testimony}. {@code believed()} uses an ID that the server reported recently;
-     * {@code proven()} sends INFO after the command.
+     * Adds the server's replication ID to each reply: a recent one with {@code believed()}, that of a following INFO with {@code proven()}.
      */
     private final Witness<String, String> witness;
 
@@ -91,8 +91,6 @@ public final class RedisEntries {
     private volatile boolean getexUnavailable;
 
     /**
-     * Creates the commands for one cache.
-     *
      * @param description for log messages, such as "the cache prices"
      * @param ignoreReplicationId whether all replies get the same constant ID, for soon-equal caches, which do not check for failovers
      */
@@ -114,12 +112,13 @@ public final class RedisEntries {
         return pending.handle((result, failure) -> {
                     if (failure instanceof RedisCommandExecutionException error) {
                         String message = String.valueOf(error.getMessage());
+                        // Before Redis 7.0, NX together with GET is a syntax error.
                         setNxGetUnsupported |= message.contains("syntax error");
                         if (message.contains("syntax error") || message.startsWith("WRONGTYPE")) {
                             return getOrClaimByScript(key, claim, ttlMillis);
                         }
                     }
-                    return orStoredValue(key, result, failure);
+                    return readIfWritesRejected(key, result, failure);
                 })
                 .thenCompose(stage -> stage);
     }
@@ -147,7 +146,7 @@ public final class RedisEntries {
         CompletionStage<EntryReply> stored = compareAndSet(valueKey.key(), expected, state.newEntry(), ttlMillis);
         return stored.thenAccept(reply -> {
             if (!reply.isUsable()) {
-                compareAndDelete(valueKey.key(), expected);
+                compareAndDelete(valueKey.key(), expected); // so that other readers do not wait for the claim
             }
         });
     }
@@ -162,7 +161,7 @@ public final class RedisEntries {
     }
 
     /** Falls back to a plain read if the server rejects writes, as when it is full: it then rejects the claim even if the key has a value. */
-    private CompletionStage<EntryReply> orStoredValue(
+    private CompletionStage<EntryReply> readIfWritesRejected(
             String key, @Nullable Testimony<String> reply, @Nullable Throwable failure) {
         EntryReply entryReply = toEntryReply(reply, failure);
         if (failure instanceof RedisCommandExecutionException
@@ -215,20 +214,18 @@ public final class RedisEntries {
     /** Replaces the expected entry, where null means a missing key. Returns the entry that is there afterwards. */
     public CompletionStage<EntryReply> compareAndSet(
             String key, @Nullable String expected, String text, long ttlMillis) {
-        return compareAndSet(
-                key,
-                text,
-                expected == null
-                        ? List.of("0", "", text, "PX", "" + ttlMillis)
-                        : List.of("1", expected, text, "PX", "" + ttlMillis));
+        List<String> arguments = expected == null
+                ? List.of("0", "", text, "PX", "" + ttlMillis)
+                : List.of("1", expected, text, "PX", "" + ttlMillis);
+        return runCompareAndSetScript(key, text, arguments);
     }
 
     /** As {@link #compareAndSet}, but keeps the key's expiry. */
     public CompletionStage<EntryReply> compareAndSetKeepTtl(String key, String expected, String text) {
-        return compareAndSet(key, text, List.of("1", expected, text, "KEEPTTL"));
+        return runCompareAndSetScript(key, text, List.of("1", expected, text, "KEEPTTL"));
     }
 
-    private CompletionStage<EntryReply> compareAndSet(String key, String text, List<String> arguments) {
+    private CompletionStage<EntryReply> runCompareAndSetScript(String key, String text, List<String> arguments) {
         return eval(new ValueOutput<>(CODEC), COMPARE_AND_SET_SCRIPT, key, arguments)
                 .handle((result, failure) -> {
                     EntryReply reply = toEntryReply(result, failure);

@@ -19,7 +19,7 @@ public record RedisKey(String key, int slot, String lockName) {
         return new RedisKey(key, KeySlot.of(bytes), key);
     }
 
-    /** Whether this key holds a generation token, whose deletion clears a namespace, instead of a cached value. */
+    /** Whether this key holds a generation token instead of a cached value. */
     boolean isGenerationKey() {
         return !lockName.equals(key);
     }

@@ -14,7 +14,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
 
-/** The DELETE step of one invalidation, and the timeout that its attempts share. Not thread-safe. */
+/**
+ * Deletes the keys of one invalidation in Redis. Each attempt is a {@link #send} and an {@link #await}, and all attempts share one timeout.
+ * After it, the caller closes the remaining slots in the gate instead. Not thread-safe.
+ */
 public final class Deletions {
 
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
@@ -28,10 +31,9 @@ public final class Deletions {
     /** Each yields the replication ID of the server that ran it. */
     private final Map<Integer, CompletionStage<String>> pendingBySlot = new HashMap<>();
 
-    private long checkedAtNanos;
+    private long countedUntilNanos;
     private long waitedNanos;
 
-    /** @param timeoutNanos how long Redis may be unreachable before the slots are closed */
     public Deletions(
             Map<Integer, List<String>> keysBySlot,
             DatabaseGate gate,
@@ -43,7 +45,7 @@ public final class Deletions {
         this.entries = entries;
         this.nanoClock = nanoClock;
         this.timeoutNanos = timeoutNanos;
-        checkedAtNanos = nanoClock.getAsLong();
+        countedUntilNanos = nanoClock.getAsLong();
     }
 
     /** Sends one DEL per open slot. Does not wait, so that the gate can be read meanwhile. */
@@ -55,7 +57,8 @@ public final class Deletions {
             GateState.SlotEpoch epoch = gateState.epochAt(slot);
             if (keys != null && !epoch.isClosed()) {
                 pendingBySlot.put(slot, entries.delete(keys).thenApply(replicationId -> {
-                    // If the database is away too, the slot cannot be closed, and Redis may come back with the value.
+                    // The old value may have survived. If the database is down too, nobody can close the slot, and a
+                    // stale read would return that value.
                     if (!epoch.hasReplicationId(replicationId)) {
                         gate.snapshots().revokeStaleReads();
                     }
@@ -65,17 +68,15 @@ public final class Deletions {
         }
     }
 
-    /**
-     * Waits for the replies, and returns the next state.
-     *
-     * @param snapshot read after {@link #send}
-     */
+    /** Waits for the replies, and returns the next state. The snapshot must have been read after {@link #send}. */
     public InvalidationState await(InvalidationState state, GateSnapshot snapshot) throws InterruptedException {
         Map<Integer, String> replicationIdBySlot = new HashMap<>();
         for (Map.Entry<Integer, CompletionStage<String>> pending : pendingBySlot.entrySet()) {
             replicationIdBySlot.put(pending.getKey(), awaitReply(pending.getValue(), pending.getKey()));
         }
-        InvalidationState next = state.afterDelete(replicationIdBySlot, snapshot, hasTimeLeft());
+        countWaitedTime();
+        boolean mayRetry = waitedNanos < timeoutNanos;
+        InvalidationState next = state.afterDelete(replicationIdBySlot, snapshot, mayRetry);
         if (next.nextStep() == InvalidationState.Step.DELETE) {
             // A failover may be under way, so have the gate record the new replication ID sooner.
             gate.pollFaster();
@@ -90,7 +91,8 @@ public final class Deletions {
             try {
                 return pending.toCompletableFuture().get(POLL_NANOS, TimeUnit.NANOSECONDS);
             } catch (TimeoutException e) {
-                if (!hasTimeLeft() || gate.lastKnownState().epochAt(slot).isClosed()) {
+                countWaitedTime();
+                if (waitedNanos >= timeoutNanos || gate.lastKnownState().epochAt(slot).isClosed()) {
                     return "";
                 }
                 if (waitedNanos > timeoutNanos / 10) { // more than the latency of a distant server
@@ -103,13 +105,12 @@ public final class Deletions {
     }
 
     /**
-     * A long gap between two checks is a pause of this process or a slow statement, so only part of it counts. Otherwise it would close the
-     * slots of a healthy server, which empties the caches of all processes.
+     * Adds the time since the last call, but at most a quarter of the timeout. A longer gap is a pause of this process or a slow statement,
+     * which must not close the slots of a healthy server: that empties the caches of all processes.
      */
-    private boolean hasTimeLeft() {
+    private void countWaitedTime() {
         long nowNanos = nanoClock.getAsLong();
-        waitedNanos += Math.min(nowNanos - checkedAtNanos, timeoutNanos / 4);
-        checkedAtNanos = nowNanos;
-        return waitedNanos < timeoutNanos;
+        waitedNanos += Math.min(nowNanos - countedUntilNanos, timeoutNanos / 4);
+        countedUntilNanos = nowNanos;
     }
 }

@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
  *
  * <ol>
  *   <li>Take the keys' database locks, which stop readers from caching them until the transaction ends.
- *   <li>Delete the keys in Redis. This also removes the placeholders of loads in progress, so that these store nothing. A deletion counts
+ *   <li>Delete the keys in Redis. This also removes the claims of loads in progress, so that these store nothing. A deletion counts
  *       only if the server's replication ID matches the gate. Otherwise it is retried.
  *   <li>After the timeout, close the slots in the gate instead, so that readers bypass Redis.
  *   <li>Wait until what other processes hold in memory has expired: older snapshots of the gate, the generation tokens of a cleared
@@ -69,7 +69,7 @@ public final class Invalidator {
         this.warnings = warnings;
         this.redisTimeoutNanos = redisTimeoutNanos;
         gate = transactions.gate();
-        // Keys hash to lock IDs. Keep single keys from taking the lock that covers this whole cache.
+        // The lock ID of some key may equal that of this whole cache. That key must then take another lock.
         transactions.lockBudget().reserve(keyspace.lockId());
     }
 
@@ -84,7 +84,7 @@ public final class Invalidator {
      * @param transaction null if the change is already committed. Any later load then sees it, so no lock is needed
      * @param keysByNamespaceLock the keys to delete, by the lock ID of their namespace
      * @param leaseIds identify the near caches that may hold these keys
-     * @param deferWait whether the caller waits for near caches and generation tokens itself
+     * @param deferWait true to skip the wait for near caches and generation tokens, because the caller does it before the commit
      * @return how long that wait is, in nanoseconds
      */
     public long invalidate(
@@ -98,8 +98,6 @@ public final class Invalidator {
         Map<Integer, List<String>> keysBySlot =
                 redisKeys.stream().collect(groupingBy(RedisKey::slot, mapping(RedisKey::key, toList())));
         Deletions deletions = new Deletions(keysBySlot, gate, entries, nanoClock, redisTimeoutNanos);
-        // Readers briefly cache generation tokens, the Redis values whose deletion clears a namespace. This is 0
-        // unless one is deleted.
         long generationWaitNanos = RecentGenerations.writerWaitNanos(redisKeys);
         long leaseNanos = 0;
         InvalidationState state = InvalidationState.start(keysBySlot.keySet());
@@ -113,6 +111,7 @@ public final class Invalidator {
                 }
                 case DELETE -> {
                     deletions.send(state);
+                    // A process that was paused for long may first have to list its format in the gate again.
                     GateSnapshot snapshot = gate.rejoinIfRemoved(
                             transaction == null ? gate.readFresh() : transactions.readGate(transaction));
                     leaseNanos = Math.max(leaseNanos, maxLeaseNanos(snapshot, leaseIds));
@@ -123,8 +122,7 @@ public final class Invalidator {
                     gate.pollFaster();
                 }
                 case WAIT -> {
-                    // When this process first saw the gate's current state for these slots. Other processes may trust
-                    // the previous state for VALIDITY_NANOS after that.
+                    // Other processes may trust older epochs for VALIDITY_NANOS after this one first saw the new ones.
                     Long epochsKnownSinceNanos = state.epochsKnownSinceNanos();
                     for (int leaseId : leaseIds) {
                         // Read again, since a process may have added a near cache meanwhile.
@@ -197,7 +195,7 @@ public final class Invalidator {
         return gate.nearWaitNanos(keyspace.leaseId());
     }
 
-    /** Call it if a deletion has failed, so that an outage of the database does not keep its value in use. */
+    /** Call it if a deletion has failed. It stops stale reads until the gate is read again, since they could return the old value. */
     public void revokeStaleReads() {
         gate.snapshots().revokeStaleReads();
     }

@@ -40,9 +40,9 @@ final class LockBudget {
         cacheLockIds.add(lockId);
     }
 
-    /** Returns the IDs of the locks that the transaction must take. */
+    /** Returns the IDs of the locks that the transaction must take, and counts them against its budget. */
     BitSet chooseLocks(Connection transaction, Map<Integer, List<RedisKey>> keysByCacheLock) {
-        BitSet held = heldByConnection.computeIfAbsent(transaction, any -> new BitSet());
+        BitSet maybeHeld = heldByConnection.computeIfAbsent(transaction, any -> new BitSet());
         BitSet chosen = new BitSet();
         keysByCacheLock.forEach((cacheLockId, redisKeys) -> {
             BitSet keyLocks = new BitSet();
@@ -50,38 +50,33 @@ final class LockBudget {
                 int lockId = redisKey.lockId();
                 keyLocks.set(cacheLockIds.contains(lockId) ? cacheLockId : lockId);
             }
-            if (keyLocks.get(cacheLockId) || stillHolds(held, cacheLockId) || !fits(keyLocks, held, chosen)) {
+            boolean needsCacheLock = keyLocks.get(cacheLockId) || recheckHeld(maybeHeld, cacheLockId);
+            if (needsCacheLock || !tryMakeRoom(keyLocks, maybeHeld, chosen)) {
                 chosen.set(cacheLockId);
             } else {
                 chosen.or(keyLocks);
             }
         });
-        held.or(chosen);
+        maybeHeld.or(chosen);
         return chosen;
     }
 
-    /**
-     * Whether the connection may still hold the cache's lock. Checking this one lock first saves a large transaction from querying all its
-     * locks on each call.
-     */
-    private boolean stillHolds(BitSet held, int cacheLockId) {
-        if (held.get(cacheLockId)) {
+    /** Forgets the lock if it is free by now, and returns whether it is still held. Saves a large transaction the check of all locks. */
+    private boolean recheckHeld(BitSet maybeHeld, int cacheLockId) {
+        if (maybeHeld.get(cacheLockId)) {
             BitSet cacheLock = new BitSet();
             cacheLock.set(cacheLockId);
-            held.andNot(findFreeLocks.apply(cacheLock));
+            maybeHeld.andNot(findFreeLocks.apply(cacheLock));
         }
-        return held.get(cacheLockId);
+        return maybeHeld.get(cacheLockId);
     }
 
-    /**
-     * Whether the key locks fit into the budget. If only previously held locks prevent that, first removes from {@code held} the locks that
-     * have been released.
-     */
-    private boolean fits(BitSet keyLocks, BitSet held, BitSet chosen) {
+    /** Returns whether the key locks fit into the budget, if necessary after forgetting the locks that are free by now. */
+    private boolean tryMakeRoom(BitSet keyLocks, BitSet maybeHeld, BitSet chosen) {
         int remaining = MAX_KEY_LOCKS - chosen.cardinality() - keyLocks.cardinality();
-        if (remaining >= 0 && held.cardinality() > remaining) {
-            held.andNot(findFreeLocks.apply(held));
+        if (remaining >= 0 && maybeHeld.cardinality() > remaining) {
+            maybeHeld.andNot(findFreeLocks.apply(maybeHeld));
         }
-        return held.cardinality() <= remaining;
+        return maybeHeld.cardinality() <= remaining;
     }
 }

@@ -20,7 +20,7 @@ import java.util.function.LongSupplier;
  * The statements that the cache runs inside an application's write transaction. It takes the locks that stop readers from caching the
  * changed keys, verifies that they are on the primary, and reads the gate.
  *
- * <p>A writer holds a connection of the application's pool, so it never waits for another one.
+ * <p>A writer already holds a connection of the application's pool. Waiting for a second one could deadlock, so nothing here does that.
  */
 public final class WriterTransactions {
 
@@ -32,11 +32,9 @@ public final class WriterTransactions {
 
     private final EvictionLoopDetector loopDetector = new EvictionLoopDetector();
 
+    /** Returns one text, {@code VERSION STATE}. */
     private final String gateQuery;
-    /**
-     * A PostgreSQL expression for whether the current role may read the gate. Checked first, since a permission error would abort the
-     * writer's transaction.
-     */
+    /** For PostgreSQL, where a permission error would abort the writer's transaction. A locking read needs the privilege to update. */
     private final String canReadGateExpression;
 
     public WriterTransactions(DatabaseGate gate, LongSupplier nanoClock) {
@@ -94,15 +92,15 @@ public final class WriterTransactions {
                 throw failure;
             }
             long queriedAtNanos = nanoClock.getAsLong();
-            String text = readGateInTransaction(transaction);
-            if (text.isEmpty()) {
+            String row = readGateInTransaction(transaction);
+            if (row.isEmpty()) {
                 throw failure;
             }
-            return toSnapshot(text, queriedAtNanos);
+            return recordSnapshot(row, queriedAtNanos);
         }
     }
 
-    private GateSnapshot toSnapshot(String row, long queriedAtNanos) throws DatabaseException {
+    private GateSnapshot recordSnapshot(String row, long queriedAtNanos) throws DatabaseException {
         int space = row.indexOf(' ');
         return gate.snapshots()
                 .updateForWriter(
@@ -112,8 +110,7 @@ public final class WriterTransactions {
     }
 
     private String readGateInTransaction(Connection transaction) throws SQLException {
-        // Under snapshot isolation, only a locking read sees the latest row. It blocks updates of the gate until the
-        // commit.
+        // Above READ COMMITTED only a locking read sees the latest row. It blocks the gate's updates until the commit.
         String lockClause = IsolationChecks.readsLatestCommitted(transaction)
                 ? ""
                 : switch (dialect) {
