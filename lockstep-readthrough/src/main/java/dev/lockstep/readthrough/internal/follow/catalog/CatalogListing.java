@@ -18,7 +18,7 @@ public record CatalogListing(boolean isMysql, Queries queries) {
     }
 
     /**
-     * A table or view.
+     * A table or view. The components are the columns of the queries for relations, which on MySQL fill only the first three.
      *
      * @param quotedName qualified, for SQL that the user runs
      * @param isSafeToPublish whether its updates still work once it is published
@@ -70,7 +70,7 @@ public record CatalogListing(boolean isMysql, Queries queries) {
     private static final String IN_PUBLISHED_SCHEMA =
             "c.relnamespace in (select pnnspid from pg_publication_namespace where pnpubid in (select oid from publication))";
 
-    /** Only the columns whose old values the log has. */
+    /** The key columns, the most selective first. Only those of the replica identity, since the log has no old values of others. */
     private static final String POSTGRESQL_KEYS = """
             select n.nspname, c.relname, a.attname
             from pg_index i join pg_class c on c.oid = i.indrelid join pg_namespace n on n.oid = c.relnamespace
@@ -80,13 +80,13 @@ public record CatalogListing(boolean isMysql, Queries queries) {
               when 'f' then indisprimary or place = 1 when 'i' then indisreplident else indisprimary end
             order by 1, 2, indisunique and indnkeyatts = 1 desc, indisprimary desc, place desc, 3""";
 
-    /** The search path makes it qualify all names. It waits for tables that a migration has locked. */
+    /** With this search path, the definitions qualify all names. The query waits for tables that a migration has locked. */
     private static final String POSTGRESQL_VIEWS = """
             set local search_path = pg_catalog;
             select n.nspname, c.relname, pg_get_viewdef(c.oid) from pg_class c join pg_namespace n on n.oid = c.relnamespace
             where c.oid = any (?::oid[])""";
 
-    /** They can overload a built-in function, or be called like a column. */
+    /** Users' functions that are not immutable. One may pass for a built-in function of the same name, or be called like a column. */
     private static final String POSTGRESQL_FUNCTIONS = """
             select distinct lower(proname) from pg_proc p join pg_namespace n on n.oid = pronamespace
             where nspname !~ '^(pg_|information_schema$)' and provolatile <> 'i' and prorettype <> 'trigger'::regtype
@@ -164,6 +164,7 @@ public record CatalogListing(boolean isMysql, Queries queries) {
                         .collect(Collectors.toCollection(TreeSet::new));
     }
 
+    /** Runs a query whose one parameter is the relations' OIDs. On MySQL it takes their schemas instead, and the rows are filtered here. */
     private List<Row> queryFor(List<Entry> relations, String sql) throws SQLException {
         if (relations.isEmpty()) {
             return List.of();

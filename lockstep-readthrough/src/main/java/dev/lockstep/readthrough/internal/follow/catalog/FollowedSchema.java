@@ -14,7 +14,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The tables and views that caches with {@code follow=auto} can depend on. Names are folded as in a {@link Query}. Immutable.
+ * The tables and views that caches with {@code follow=auto} can depend on. On MySQL, names are in lower case. Immutable.
  *
  * <p>Readers verify loads against it, and a follower derives its deletions from it. Both use the same proof token only if their
  * {@link #digest} is equal.
@@ -107,16 +107,13 @@ public final class FollowedSchema {
 
     /** Whether a name in this query may mean different relations on different connections. */
     public boolean needsSearchPath(Query query) {
-        // On MySQL, the follower's user may not see the other schemas.
+        // On MySQL even one match is ambiguous, since the follower's user may not see the other schemas.
+        int minAmbiguous = isMysql ? 1 : 2;
         return query.reads().stream()
-                .anyMatch(read -> read.schema() == null && named(read.table()).size() > (isMysql ? 0 : 1));
+                .anyMatch(read -> read.schema() == null && named(read.table()).size() >= minAmbiguous);
     }
 
-    /**
-     * Finds the relation that a query reads.
-     *
-     * @param searchPath null if it is unknown
-     */
+    /** The relation that a query reads, or else one whose problem says how to follow it. The search path is null if it is unknown. */
     public Relation resolve(Query.TableRead read, @Nullable List<String> searchPath) {
         List<Relation> candidates = named(read.table());
         List<String> schemas = read.schema() == null ? searchPath : List.of(read.schema());
@@ -134,7 +131,7 @@ public final class FollowedSchema {
                                 schema, read.table(), "is ambiguous: several table names differ only in letter case");
             }
         }
-        // Name the schema only if it may be the reason.
+        // No followed relation matches. The advice names the schema only on MySQL, where that may be the reason.
         String schema = schemas == null || schemas.size() != 1 || !isMysql ? "" : schemas.get(0);
         String name = schema.isEmpty() ? read.table() : schema + "." + read.table();
         String remedy = remediesByName.getOrDefault(read.table(), "Add " + name + " to " + SettingNames.TABLES);

@@ -29,9 +29,11 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the tables that caches with {@code follow=auto} may depend on, for one {@link ChangeLog}. It gives the log one rule for each table
- * and one for each key column. Each rule has its own name in place of a cache's, so that a truncation, a cascade or a
- * wrong set-up affects only the values that depend on it. Confined to one thread.
+ * Finds the tables that caches with {@code follow=auto} may depend on, for one {@link ChangeLog}. Confined to one thread.
+ *
+ * <p>First, {@link #addRules} gives the log one rule for each table and one for each key column. Each rule has its own name in place of a
+ * cache's, so that a truncation, a cascade or a wrong set-up affects only the values that depend on it. Once the log has resolved the
+ * rules, {@link #schemaOf} describes the result. From then on, each heartbeat asks {@link #hasChanged}.
  */
 public final class TableDiscovery {
 
@@ -42,13 +44,14 @@ public final class TableDiscovery {
      * All that a {@link FollowedSchema} depends on, besides the resolution of the rules.
      *
      * @param others unfollowed relations with the name of a table or view, which they may hide on a search path
+     * @param mysqlViews their definitions; empty on PostgreSQL, where an entry's version shows a change
      */
     private record Listing(
             List<Entry> tables,
             List<Entry> views,
             List<Entry> others,
             Map<Name, List<String>> keyColumns,
-            Map<Name, String> viewVersions,
+            Map<Name, String> mysqlViews,
             Set<String> functions) {}
 
     private final boolean isMysql;
@@ -57,6 +60,7 @@ public final class TableDiscovery {
     /** Empty for the tables of PostgreSQL's publication. */
     private final List<TablePattern> selection;
 
+    // What addRules() has found. A remedy tells the user how to follow a table.
     private final Map<Entry, Set<SqlIdentifier>> keyColumnsByTable = new LinkedHashMap<>();
     private final Map<String, String> remediesByName = new HashMap<>();
     private Map<Name, String> viewDefinitions = Map.of();
@@ -79,7 +83,7 @@ public final class TableDiscovery {
         List<Entry> all = catalog.relations(schemaPatterns());
         Listing current = list(catalog, all);
         listing = current;
-        viewDefinitions = isMysql ? current.viewVersions : catalog.viewDefinitions(current.views);
+        viewDefinitions = isMysql ? current.mysqlViews : catalog.viewDefinitions(current.views);
         if (!isMysql) {
             all.forEach(entry -> remediesByName.merge(
                     entry.name(),
@@ -88,18 +92,24 @@ public final class TableDiscovery {
         }
         Map<String, List<Rule>> rules = new HashMap<>(rulesByCache);
         for (Entry table : current.tables) {
-            Set<SqlIdentifier> columns = new LinkedHashSet<>();
-            current.keyColumns
-                    .getOrDefault(table.fullName(), List.of())
-                    .forEach(column -> columns.add(new SqlIdentifier(column, true)));
-            patternsOf(table)
-                    .flatMap(pattern -> pattern.rule.columns().stream())
-                    .forEach(column -> columns.add(isMysql ? column : column.foldedForPostgresql()));
+            Set<SqlIdentifier> columns = keyColumnsOf(table, current);
             keyColumnsByTable.put(table, columns);
             rules.put(ruleNameOf(table, null), List.of(ruleFor(table, null)));
             columns.forEach(column -> rules.put(ruleNameOf(table, column), List.of(ruleFor(table, column))));
         }
         return rules;
+    }
+
+    /** The columns of the table's indexes, and then those that the user has listed for it. */
+    private Set<SqlIdentifier> keyColumnsOf(Entry table, Listing current) {
+        Set<SqlIdentifier> columns = new LinkedHashSet<>();
+        current.keyColumns
+                .getOrDefault(table.fullName(), List.of())
+                .forEach(column -> columns.add(new SqlIdentifier(column, /* quoted= */ true)));
+        patternsOf(table)
+                .flatMap(pattern -> pattern.rule.columns().stream())
+                .forEach(column -> columns.add(isMysql ? column : column.foldedForPostgresql()));
+        return columns;
     }
 
     /** Whether {@link #addRules} would now give another result. */
@@ -110,7 +120,7 @@ public final class TableDiscovery {
 
     private List<String> schemaPatterns() {
         return Stream.concat(
-                        defaultSchemas.stream().map(schema -> new SqlIdentifier(schema, true)),
+                        defaultSchemas.stream().map(schema -> new SqlIdentifier(schema, /* quoted= */ true)),
                         selection.stream().map(pattern -> pattern.rule.schema()).filter(Objects::nonNull))
                 .map(SqlIdentifier::toLike)
                 .distinct()
@@ -133,7 +143,7 @@ public final class TableDiscovery {
                         .filter(entry -> names.contains(fold(entry.name())) && !known.contains(entry))
                         .toList(),
                 catalog.keyColumns(tables),
-                isMysql ? catalog.viewDefinitions(views) : Map.of(), // PostgreSQL's entries have a version
+                isMysql ? catalog.viewDefinitions(views) : Map.of(),
                 catalog.storedFunctions());
     }
 
@@ -149,11 +159,12 @@ public final class TableDiscovery {
         return selection.stream().filter(pattern -> pattern.matches(table.schema(), table.name()));
     }
 
+    /** The rule {@code schema.table(column)}; without a column, {@code schema.table(*)}. */
     private static Rule ruleFor(Entry table, @Nullable SqlIdentifier column) {
         return new Rule(
-                new SqlIdentifier(table.schema(), true),
-                new SqlIdentifier(table.name(), true),
-                null,
+                new SqlIdentifier(table.schema(), /* quoted= */ true),
+                new SqlIdentifier(table.name(), /* quoted= */ true),
+                /* prefix= */ null,
                 column == null ? null : new KeyFormat(List.of(column), List.of("", ""), false),
                 /* isTableEntry= */ true);
     }
@@ -229,7 +240,7 @@ public final class TableDiscovery {
             KeyCatalog catalog = resolved.keysByCache().get(ruleNameOf(table, column));
             KeyKind kind = catalog == null
                     ? KeyKind.OPAQUE
-                    : catalog.kindsByRule().get(0).get(0);
+                    : catalog.kindsByRule().get(0).get(0); // one rule with one column
             if (kind != KeyKind.OPAQUE) {
                 keys.add(new KeyColumn(fold(column.text()), ruleNameOf(table, column), kind));
             }

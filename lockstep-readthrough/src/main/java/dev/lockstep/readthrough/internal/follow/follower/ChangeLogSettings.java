@@ -29,7 +29,7 @@ public final class ChangeLogSettings {
             @Nullable String password) {
         @Override
         public String toString() {
-            return "Chosen[" + user + "]";
+            return "Chosen[" + user + "]"; // without the password, which the URL may hold too
         }
     }
 
@@ -88,7 +88,7 @@ public final class ChangeLogSettings {
         return dataSource;
     }
 
-    /** @param schema that of Lockstep's tables */
+    /** Also checks the follower's TLS settings against the pool's. The schema is that of Lockstep's tables. */
     LogContext createLogContext(Dialect dialect, String schema, TimeAndRandom timeAndRandom) throws SQLException {
         try (Connection connection = dataSource.getConnection()) {
             Login defaultLogin = Login.fromMetaData(connection, dialect.isMysql());

@@ -36,22 +36,15 @@ import org.jspecify.annotations.Nullable;
  * Reads the database's change log and deletes the cache keys of changed rows. An instance serves one connection to the log, on its own
  * thread.
  *
- * <p>Cached values are valid only while their generation token exists in Redis, and its TTL is just below the cache's staleness bound. The
- * follower extends it only as far as it has provably missed no change. Ten times per TTL it sends a <em>heartbeat</em>: it reads the time
- * from Redis, and only then commits a unique number. When that comes back through the log, all commits from before that time have been
- * processed.
+ * <p>It also extends the caches' proof tokens, but only as far as it has provably missed no change. For each heartbeat it first reads the
+ * time from Redis, and only then commits a unique number. When that comes back through the log, all commits from before that time have been
+ * processed, so the tokens may live for one TTL past it.
  *
- * <p>So any number of followers may run at once, and any may stop at any point: a token that nobody extends expires, which invalidates its
- * values.
+ * <p>So any number of followers may run at once, and any may stop at any point: values expire when nobody extends their token.
  */
 final class Follower {
 
-    /**
-     * The collaborators shared by all followers of a database.
-     *
-     * @param gate polls the gate, the database row that records which Redis primaries readers trust
-     * @param invalidator deletes keys in Redis, or makes readers bypass Redis if it is unreachable
-     */
+    /** What all followers of a database share. */
     record Dependencies(
             LogContext logs,
             DatabaseGate gate,
@@ -62,19 +55,13 @@ final class Follower {
     /** Allows for the rounding of times in the Lua script. */
     private static final long ROUNDING_MILLIS = 2;
 
-    /**
-     * The heartbeat timeout is this or the longest token TTL, whichever is greater. Exceeding it indicates a dead connection, or a backlog
-     * not worth processing.
-     */
+    /** A heartbeat may take this long, or one token TTL if longer. After that the connection is dead, or the backlog is not worth it. */
     private static final long MIN_HEARTBEAT_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-    /**
-     * The Redis key of a generation token, with the epoch ID of its slot. The gate assigns a new epoch ID after each failover. So all times
-     * stored under one {@code EpochKey} come from the same server's clock.
-     */
-    private record EpochKey(RedisKey generationKey, String epochId) {}
+    /** A proof token's key, with the epoch ID of its slot. A failover changes that ID, so all times of one key are by the same clock. */
+    private record EpochKey(RedisKey proofKey, String epochId) {}
 
-    /** A heartbeat that was sent, with the time of each generation token's Redis server just before its commit. */
+    /** A heartbeat that was sent, with the time of each proof token's Redis server just before its commit. */
     private record Heartbeat(long startNanos, Map<EpochKey, Long> redisTimesMillis) {}
 
     /**
@@ -90,10 +77,7 @@ final class Follower {
     private final List<FollowedCache> caches;
     private final long heartbeatIntervalNanos;
     private final long heartbeatTimeoutNanos;
-    /**
-     * For each cache with valid rules, the tokens for the catalog by which this follower reads the log. Readers may have adopted those of
-     * another follower.
-     */
+    /** For each cache with valid rules, its Redis keys by this follower's catalog. Readers may use those of another follower's. */
     private final Map<FollowedCache, Tokens> tokensByCache = new HashMap<>();
 
     /** The Redis time of the first heartbeat, since when this follower has seen all changes. */
@@ -137,7 +121,7 @@ final class Follower {
         return coverage != null;
     }
 
-    /** Whether this follower has extended the tokens to a time from which the other one has seen all changes. */
+    /** Whether the successor has seen all changes since this follower's last extension, and so can extend the tokens without a gap. */
     boolean overlaps(Follower successor) {
         Coverage own = coverage;
         Coverage next = successor.coverage;
@@ -184,7 +168,7 @@ final class Follower {
         }
     }
 
-    /** Clears the caches after the log may have omitted a change. Only an optimization: the generation tokens would expire anyway. */
+    /** Clears the caches after the log may have omitted a change. Only an optimization: the proof tokens would expire anyway. */
     private void clearAllCaches(LogGapException gap) {
         try {
             for (FollowedCache cache : tokensByCache.keySet()) {
@@ -199,14 +183,7 @@ final class Follower {
     private void follow(ChangeLog changeLog, @Nullable TableDiscovery discovery)
             throws SQLException, InterruptedException {
         ChangeLog.ResolvedRules rules = changeLog.open(reason -> caches.forEach(cache -> cache.onWaiting(reason)));
-        for (FollowedCache cache : caches) {
-            Tokens tokens = discovery != null && cache.isAuto()
-                    ? cache.adopt(discovery.schemaOf(rules))
-                    : cache.applyResolution(rules);
-            if (tokens != null) {
-                tokensByCache.put(cache, tokens);
-            }
-        }
+        adoptCatalog(rules, discovery);
         // sendHeartbeat() backdates the start of coverage by ROUNDING_MILLIS. The log must have been open by then.
         Thread.sleep(2 * ROUNDING_MILLIS);
         long nextHeartbeatNanos = nanoClock.getAsLong();
@@ -217,15 +194,7 @@ final class Follower {
             }
             ChangeBuffer.Batch batch = changeLog.take(nextHeartbeatNanos - nanoClock.getAsLong());
             delete(batch);
-            for (long token : batch.heartbeats()) {
-                Heartbeat heartbeat = pendingHeartbeats.remove(token); // null for another follower's heartbeat
-                if (heartbeat != null) {
-                    extendGenerations(heartbeat);
-                    Coverage before = coverage;
-                    long sinceNanos = before == null ? nanoClock.getAsLong() : before.sinceNanos;
-                    coverage = new Coverage(sinceNanos, heartbeat.startNanos);
-                }
-            }
+            batch.heartbeats().forEach(this::onHeartbeatReturned); // only after the deletions that precede them
             Map.Entry<Long, Heartbeat> oldest = pendingHeartbeats.firstEntry();
             if (oldest != null && nanoClock.getAsLong() - oldest.getValue().startNanos > heartbeatTimeoutNanos) {
                 throw new SQLException("The change log follower is lagging by more than "
@@ -235,15 +204,36 @@ final class Follower {
         }
     }
 
+    /** Tells each cache what the log has found in the catalog, and keeps the resulting tokens of those that can be followed. */
+    private void adoptCatalog(ChangeLog.ResolvedRules rules, @Nullable TableDiscovery discovery) {
+        for (FollowedCache cache : caches) {
+            Tokens tokens = discovery != null && cache.isAuto()
+                    ? cache.adopt(discovery.schemaOf(rules))
+                    : cache.applyResolution(rules);
+            if (tokens != null) {
+                tokensByCache.put(cache, tokens);
+            }
+        }
+    }
+
+    private void onHeartbeatReturned(long number) {
+        Heartbeat heartbeat = pendingHeartbeats.remove(number); // null for another follower's heartbeat
+        if (heartbeat != null) {
+            extendProofTokens(heartbeat);
+            Coverage before = coverage;
+            long sinceNanos = before == null ? nanoClock.getAsLong() : before.sinceNanos;
+            coverage = new Coverage(sinceNanos, heartbeat.startNanos);
+        }
+    }
+
     private void sendHeartbeat(ChangeLog changeLog) throws SQLException {
         long startNanos = nanoClock.getAsLong();
         List<RedisKey> proofKeys = tokensByCache.keySet().stream()
                 .flatMap(cache -> tokensOf(cache).proofKeys().stream())
                 .toList();
         Map<String, Long> timesByReplicationId = readRedisTimes(proofKeys);
-        long token = dependencies.logs().newToken();
-        // Commits the heartbeat, and returns the gate row as the follower's own connection reads it.
-        ChangeLog.GateReply gateReply = changeLog.writeHeartbeat(token);
+        long number = dependencies.logs().newToken();
+        ChangeLog.GateReply gateReply = changeLog.writeHeartbeat(number);
         if (!gateReply.server().equals(dependencies.gate().primaryServer())) {
             throw new SQLException(
                     "The change log is being read from a different database server (" + gateReply.server()
@@ -252,12 +242,12 @@ final class Follower {
         }
         GateState gate = GateTable.parse(gateReply.state());
         Map<EpochKey, Long> redisTimesMillis = new HashMap<>();
-        for (RedisKey generationKey : proofKeys) {
-            GateState.SlotEpoch epoch = gate.epochAt(generationKey.slot());
+        for (RedisKey proofKey : proofKeys) {
+            GateState.SlotEpoch epoch = gate.epochAt(proofKey.slot());
             // Only the clock of the server that the gate records counts.
             Long timeMillis = epoch.isClosed() ? null : timesByReplicationId.get(epoch.replicationId());
             if (timeMillis != null) {
-                EpochKey epochKey = new EpochKey(generationKey, epoch.epochId());
+                EpochKey epochKey = new EpochKey(proofKey, epoch.epochId());
                 redisTimesMillis.put(epochKey, timeMillis);
                 coveredSinceMillis.putIfAbsent(epochKey, timeMillis - ROUNDING_MILLIS);
             }
@@ -266,8 +256,8 @@ final class Follower {
         coveredSinceMillis
                 .keySet()
                 .removeIf(epochKey ->
-                        !gate.epochAt(epochKey.generationKey.slot()).epochId().equals(epochKey.epochId));
-        pendingHeartbeats.put(token, new Heartbeat(startNanos, redisTimesMillis));
+                        !gate.epochAt(epochKey.proofKey.slot()).epochId().equals(epochKey.epochId));
+        pendingHeartbeats.put(number, new Heartbeat(startNanos, redisTimesMillis));
     }
 
     /** Asks each shard of these keys once for its time. The key that routes the script is random, since its slot may be migrating. */
@@ -301,11 +291,8 @@ final class Follower {
         return Objects.requireNonNull(tokensByCache.get(cache));
     }
 
-    /**
-     * Extends all generation tokens after a heartbeat has come back. If that succeeds for all tokens of a cache, it also renews the cache's
-     * status key, whose TTL shows other processes that a follower is keeping up.
-     */
-    private void extendGenerations(Heartbeat heartbeat) {
+    /** Where all tokens of a cache were extended, also renews its status key, whose TTL shows other processes that a follower keeps up. */
+    private void extendProofTokens(Heartbeat heartbeat) {
         Map<FollowedCache, List<Call>> extensionsByCache = new HashMap<>();
         for (FollowedCache cache : tokensByCache.keySet()) {
             cache.onFollowing();
@@ -313,15 +300,14 @@ final class Follower {
         }
         List<Call> all =
                 extensionsByCache.values().stream().flatMap(List::stream).toList();
-        dependencies.scripts().extendGenerations(all).thenAccept(extended -> {
+        dependencies.scripts().extendProofTokens(all).thenAccept(extended -> {
             long elapsedMillis = TimeUnit.NANOSECONDS.toMillis(nanoClock.getAsLong() - heartbeat.startNanos);
             Map<RedisKey, Expiring> statuses = new HashMap<>();
             extensionsByCache.forEach((cache, extensions) -> {
                 Tokens tokens = tokensOf(cache);
                 long remainingMillis = cache.generationTtlMillis() - elapsedMillis;
-                if (extensions.size() == tokens.proofKeys().size()
-                        && extended.containsAll(extensions)
-                        && remainingMillis > 0) {
+                boolean isComplete = extensions.size() == tokens.proofKeys().size() && extended.containsAll(extensions);
+                if (isComplete && remainingMillis > 0) {
                     statuses.put(tokens.statusKey(), new Expiring(tokens.encodedCatalog(), remainingMillis));
                 }
             });
@@ -333,16 +319,16 @@ final class Follower {
     private List<Call> extensionsOf(FollowedCache cache, Heartbeat heartbeat) {
         GateState gate = dependencies.gate().lastKnownState();
         List<Call> extensions = new ArrayList<>();
-        for (RedisKey generationKey : tokensOf(cache).proofKeys()) {
+        for (RedisKey proofKey : tokensOf(cache).proofKeys()) {
             EpochKey epochKey = new EpochKey(
-                    generationKey, gate.epochAt(generationKey.slot()).epochId());
+                    proofKey, gate.epochAt(proofKey.slot()).epochId());
             // All changes between these two Redis times have been processed.
             Long fromMillis = coveredSinceMillis.get(epochKey);
             Long untilMillis = heartbeat.redisTimesMillis.get(epochKey);
             if (fromMillis != null && untilMillis != null) {
                 String uniqueId = dependencies.timeAndRandom().uniqueIds().get();
                 extensions.add(FollowerScripts.extension(
-                        cache, generationKey, epochKey.epochId, uniqueId, fromMillis, untilMillis));
+                        cache, proofKey, epochKey.epochId, uniqueId, fromMillis, untilMillis));
             }
         }
         return extensions;

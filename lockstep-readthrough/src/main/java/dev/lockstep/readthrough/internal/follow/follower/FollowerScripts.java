@@ -29,10 +29,10 @@ import java.util.stream.Gatherers;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The Lua scripts of a follower, which invalidates caches from the database's change log. Thread-safe.
+ * The Lua scripts of a follower: for proof tokens, for the status keys that show its progress, and for its election. Thread-safe.
  *
- * <p>Cached values are valid only while their generation token exists in Redis. A follower sets the token to expire one TTL after the time
- * up to which it has processed all changes. So values expire by themselves if no follower keeps up.
+ * <p>A follower sets a proof token to expire one TTL after the time up to which it has processed all changes. So values expire by
+ * themselves if no follower keeps up.
  */
 final class FollowerScripts {
 
@@ -41,8 +41,8 @@ final class FollowerScripts {
             "local t = redis.call('TIME') local now = t[1] * 1000 + math.floor(t[2] / 1000) ";
 
     /**
-     * Defines {@code now}, and {@code hold}, which sets a key for some milliseconds even on a full server. That refuses SET, but not
-     * PEXPIREAT or DEL, nor any command of a script that has already written. Only for the few keys that keep followers running.
+     * Defines {@code now}, and {@code hold}, which sets a key for some milliseconds even if the server is out of memory. Such a server
+     * refuses SET, unless the script has already written, as DEL does here. Only for the few keys that keep followers running.
      */
     private static final String HOLD_PREFIX = NOW_MILLIS_PREFIX + """
             local function hold(key, value, life)
@@ -59,10 +59,9 @@ final class FollowerScripts {
     private static final int MAX_KEYS_PER_SCRIPT = 1_000;
 
     /**
-     * Creates or extends a generation token ({@code name} in the script). Returns 1 on success, else 0.
+     * Creates or extends a proof token ({@code name} in the script). Returns 1 on success, else 0.
      *
-     * <p>A follower's token is {@code N<epochId>:L<ttl>F<configDigest><uniqueId>}. The epoch ID changes with each Redis failover, and the
-     * digest identifies the cache's configuration. A token of another format or epoch is replaced.
+     * <p>A follower's token is {@code N<epochId>:L<ttl>F<configDigest><uniqueId>}. One of another form or epoch is replaced.
      *
      * <p>An existing token's expiry minus the TTL ({@code proven}) is the time up to which changes have been processed. The token is
      * extended only if it has the same configuration, and this follower was already reading the log at that time. Otherwise a change in
@@ -77,7 +76,7 @@ final class FollowerScripts {
      *   <li>life: the TTL in milliseconds
      * </ul>
      */
-    private static final String EXTEND_GENERATION_SCRIPT =
+    private static final String EXTEND_PROOF_SCRIPT =
             NOW_MILLIS_PREFIX + forEachKey("epoch, config, id, from, to, life", """
             local name = redis.pcall('GET', key)
             if type(name) ~= 'string' or not name:find('^' .. epoch .. 'L[0-9a-z]+F') then
@@ -105,7 +104,9 @@ final class FollowerScripts {
             local value = redis.pcall('GET', key)
             return string.format('%d:', redis.call('PTTL', key)) .. (type(value) == 'string' and value or '')""");
 
-    /** Returns an unretired token, or else the empty string. Retires it, as {@link EntryFormat#retire} does, if it is about to expire. */
+    /**
+     * Returns a live token (it begins with N), or else ''. If less than {@code below} ms are left, retires it (R) for {@code keep} more.
+     */
     private static final String RETIRE_SCRIPT = forEachKey("below, keep", """
             local name = redis.pcall('GET', key)
             if type(name) ~= 'string' or name:sub(1, 1) ~= 'N' then return '' end
@@ -124,7 +125,7 @@ final class FollowerScripts {
     private static final String PERMISSION_PROBE_SCRIPT =
             NOW_MILLIS_PREFIX + "redis.call('PEXPIREAT', KEYS[1], 1) return redis.call('PTTL', KEYS[1])";
 
-    /** Sends commands to the primary, and returns each result with that server's replication ID, as a {@link Testimony}. */
+    /** Its {@code proven()} sends INFO after a command, and adds the server's replication ID to the reply. */
     private final Witness<String, String> witness;
 
     private final BooleanSupplier isCluster;
@@ -147,8 +148,8 @@ final class FollowerScripts {
     }
 
     /**
-     * A script that runs a function for each of its keys, with that key's share of the arguments. An error, as of a full server, does not
-     * keep it from the other keys, and is raised at the end.
+     * A script that runs the body for each of its keys, with an equal share of the arguments as that key's parameters, and returns all
+     * results. An error, as of a full server, does not keep it from the other keys, and is raised at the end.
      */
     private static String forEachKey(String parameters, String body) {
         return "local function each(key" + (parameters.isEmpty() ? "" : ", " + parameters) + ")\n" + body + "\n" + """
@@ -163,20 +164,20 @@ final class FollowerScripts {
     }
 
     /** The time of the server that holds this key; completes with null if Redis does not reply. */
-    CompletableFuture<@Nullable Testimony<Long>> serverTimeMillis(RedisKey generationKey) {
-        return eval(NOW_MILLIS_PREFIX + "return now", generationKey.key()).handle((result, failure) -> result);
+    CompletableFuture<@Nullable Testimony<Long>> serverTimeMillis(RedisKey proofKey) {
+        return eval(NOW_MILLIS_PREFIX + "return now", proofKey.key()).handle((result, failure) -> result);
     }
 
-    /** An argument of {@link #extendGenerations}. Times are by the clock of the token's server. */
+    /** An argument of {@link #extendProofTokens}. Times are by the clock of the token's server. */
     static Call extension(
             FollowedCache cache,
-            RedisKey generationKey,
+            RedisKey proofKey,
             String epochId,
             String uniqueId,
             long coveredSinceMillis,
             long coveredUntilMillis) {
         return new Call(
-                generationKey,
+                proofKey,
                 List.of(
                         EntryFormat.encodeGeneration(epochId, ""),
                         cache.keyspace.generationPolicy().followerTokenPrefix(cache.configDigest),
@@ -187,8 +188,8 @@ final class FollowerScripts {
     }
 
     /** Completes with the extensions whose tokens now live at least one TTL past the covered time. */
-    CompletableFuture<Set<Call>> extendGenerations(List<Call> extensions) {
-        return evalForEach(EXTEND_GENERATION_SCRIPT, extensions).thenApply(results -> {
+    CompletableFuture<Set<Call>> extendProofTokens(List<Call> extensions) {
+        return evalForEach(EXTEND_PROOF_SCRIPT, extensions).thenApply(results -> {
             results.values().removeIf(result -> !result.equals("1"));
             return results.keySet();
         });
@@ -300,7 +301,6 @@ final class FollowerScripts {
                 .add(keys.size())
                 .addKeys(keys)
                 .addValues(arguments);
-        // proven() sends INFO after the command to get the server's replication ID.
         CompletableFuture<Testimony<T>> reply = witness.proven(new Command<>(CommandType.EVAL, output, evalArgs))
                 .toCompletableFuture();
         reply.whenComplete((result, failure) -> failureListener.accept(failure));

@@ -31,16 +31,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Starts, stops and restarts the {@link Follower} that invalidates the caches of one database from its change log. Two processes are
- * elected through Redis to run one; the others only update their caches' status. Thread-safe.
+ * Starts, stops and restarts the {@link Follower} that invalidates the caches of one database from its change log. Thread-safe.
+ *
+ * <p>{@link #add} checks the set-up for a cache. From then on, a thread runs {@link #supervise} once per heartbeat interval. Two processes
+ * are elected through Redis to run a follower. All of them update their caches' status, and reread the catalog if that has changed.
  */
 public final class FollowerSupervisor {
 
     private static final Logger log = LoggerFactory.getLogger("dev.lockstep.readthrough.CachedDatabase");
-    /**
-     * A follower commits heartbeats and reads them back from the log. Each one extends the TTL of the caches' generation tokens, the Redis
-     * keys without which cached values are invalid.
-     */
+
+    /** Of a proof token. */
     private static final int HEARTBEATS_PER_TTL = 10;
 
     /** PostgreSQL retains WAL from the last heartbeat on, so the interval is capped whatever the caches' staleness bound is. */
@@ -135,7 +135,10 @@ public final class FollowerSupervisor {
         return new TokenKeeper(cache, policy, dependencies.scripts(), nanoClock);
     }
 
-    /** Checks that the change log is readable, that it belongs to the cache's database, and that Redis permits a follower's commands. */
+    /**
+     * Checks that the change log is readable, that it belongs to the cache's database, and that Redis permits a follower's commands. Also
+     * gives the cache the catalog that the check has read.
+     */
     private void checkSetUp(FollowedCache cache) throws SQLException {
         String subject = Character.toUpperCase(cache.subject().charAt(0))
                 + cache.subject().substring(1);
@@ -145,8 +148,7 @@ public final class FollowerSupervisor {
         try (ChangeLog probeLog = ChangeLogs.create(dependencies.logs(), Map.of(cache.name(), cache.rules), null)) {
             ChangeLog.CheckResult checked =
                     probeLog.check(warning -> log.warn("{} may have a low hit rate. {}", subject, warning));
-            // Reading it updates primaryServer(), the database server that the caches use.
-            dependencies.gate().readFresh();
+            dependencies.gate().readFresh(); // updates primaryServer()
             if (!checked.server().equals(dependencies.gate().primaryServer())) {
                 throw new SQLException("The change log follower's URL points to a different database ("
                         + checked.server() + ") than the cache's ("
@@ -154,9 +156,9 @@ public final class FollowerSupervisor {
                         + "). Point it at the same database on the primary.");
             }
             if (cache.isAuto()) {
-                warnOfUnfollowedTables(
-                        checked.rules().errorsByCache().get(cache.name()),
-                        cache.adopt(readSchema(cache)).schema());
+                String error = checked.rules().errorsByCache().get(cache.name());
+                FollowedSchema schema = cache.adopt(readSchema(cache)).schema();
+                warnOfUnfollowedTables(error, schema);
             } else {
                 cache.applyResolution(checked.rules());
             }
@@ -256,10 +258,7 @@ public final class FollowerSupervisor {
         }
     }
 
-    /**
-     * Runs one round: updates the caches' status, schedules a retry if the follower has ended, and starts or stops the follower according
-     * to the election.
-     */
+    /** One round: updates the caches' status, retires followers that have ended or been replaced, and acts on the election. */
     private void supervise(List<FollowedCache> currentCaches, long heartbeatIntervalNanos) throws InterruptedException {
         long nowNanos = nanoClock.getAsLong();
         updateStatuses(currentCaches, nowNanos);
@@ -300,17 +299,17 @@ public final class FollowerSupervisor {
         }
     }
 
-    /** The TTL of a cache's status key shows when any follower last confirmed that it had missed no change. */
+    /** Reads the status keys that followers renew. The value is a follower's catalog, and the TTL shows the age of its latest proof. */
     private void updateStatuses(List<FollowedCache> currentCaches, long nowNanos) {
         dependencies
                 .scripts()
                 .read(currentCaches.stream().map(FollowedCache::statusKey).toList())
                 .thenAccept(statuses -> currentCaches.forEach(cache -> {
                     FollowerScripts.Expiring status = statuses.get(cache.statusKey());
-                    // The catalog first, so that a cache that is proven already uses the follower's tokens.
-                    boolean isInUse =
-                            cache.onPublishedCatalog(status == null || status.ttlMillis() < 0 ? null : status.value());
-                    cache.onProofTtl(status != null && isInUse ? status.ttlMillis() : -1, nowNanos);
+                    String catalog = status == null || status.ttlMillis() < 0 ? null : status.value();
+                    // A proof counts only once this process uses the tokens of that follower's catalog; -1 is none.
+                    boolean usesSameTokens = cache.onPublishedCatalog(catalog);
+                    cache.onProofTtl(status != null && usesSameTokens ? status.ttlMillis() : -1, nowNanos);
                 }));
     }
 

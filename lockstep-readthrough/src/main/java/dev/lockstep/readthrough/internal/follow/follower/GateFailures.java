@@ -18,8 +18,8 @@ import java.util.Map;
 import javax.sql.DataSource;
 
 /**
- * Completes the failure of a followed cache whose gate cannot be opened. The log is otherwise checked only with an open gate, which would
- * cost the user a second failed start.
+ * Extends the error of a followed cache whose gate cannot be opened, because a table or privilege is missing, by all other problems of the
+ * set-up. Otherwise the user would fix the gate, and learn of the log's problems only from a second failed start.
  *
  * @param gateSource the DataSource on which the gate has failed
  */
@@ -69,7 +69,7 @@ public record GateFailures(DataSource gateSource, ChangeLogSettings settings, Ti
         SetUpProblems problems = new SetUpProblems();
         problems.add(SetUpProblems.describe(tablesError), tablesSql.toArray(String[]::new));
         try (ChangeLog log = ChangeLogs.create(logs, rulesByCache, null)) {
-            log.check(warning -> {}); // the start that succeeds logs them
+            log.check(warning -> {}); // a later start that succeeds logs the warnings
         } catch (SQLException e) {
             if (e instanceof WrongSetUpException refusal && refusal.problems != null) {
                 problems.addAll(refusal.problems);
@@ -77,7 +77,7 @@ public record GateFailures(DataSource gateSource, ChangeLogSettings settings, Ti
                 problems.add(SetUpProblems.describe(e));
             }
         }
-        problems.removeMessagesStartingWith(LogContext.GATE_ACCESS_PREFIX); // the same cause
+        problems.removeMessagesStartingWith(LogContext.GATE_ACCESS_PREFIX); // it would repeat tablesError
         return problems.toReport(logs.setUpContext());
     }
 }

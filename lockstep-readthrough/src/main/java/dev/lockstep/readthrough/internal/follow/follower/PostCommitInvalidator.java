@@ -46,7 +46,7 @@ record PostCommitInvalidator(
 
     private void deleteBatch(Map<Integer, List<String>> keysBySlot) throws SQLException, InterruptedException {
         Deletions deletions = new Deletions(keysBySlot, gate, entries, nanoClock, redisTimeoutNanos);
-        // Skip the LOCK step.
+        // advance() skips the LOCK step.
         InvalidationState state = InvalidationState.start(keysBySlot.keySet()).advance();
         while (state.nextStep() != InvalidationState.Step.WAIT) {
             if (state.nextStep() == InvalidationState.Step.CLOSE_SLOTS) {
@@ -57,8 +57,7 @@ record PostCommitInvalidator(
                 state = deletions.await(state, gate.readFresh());
             }
         }
-        // Other processes cache the gate for VALIDITY_NANOS. Wait until the slots' current gate entries (their epochs)
-        // are that old, so that no process still trusts earlier ones.
+        // Other processes may trust older epochs for VALIDITY_NANOS after this one first saw the new ones.
         Long epochsKnownSinceNanos = state.epochsKnownSinceNanos();
         if (epochsKnownSinceNanos != null) {
             TimeUnit.NANOSECONDS.sleep(epochsKnownSinceNanos + GateSnapshot.VALIDITY_NANOS - nanoClock.getAsLong());

@@ -11,8 +11,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps the tokens of a followed cache for stale reads, by retiring them before they expire. {@link StaleIfError} explains why. Each process
- * does this for itself, whether or not it is a follower.
+ * Retires the tokens of a followed cache during an outage of the database, when no follower can extend them. It also remembers which it has
+ * seen alive, since stale reads accept only those. Each process does this for itself, whether or not it is a follower.
  */
 public final class TokenKeeper {
 

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Passes cache invalidations from the thread that reads a database's change log to the thread that applies them. It never blocks the
- * reader. Its size is bounded: too many keys are replaced by a clear of their cache.
+ * reader, and is bounded all the same: too many keys are replaced by a clear of their cache, and too many transactions make it fail.
  */
 public final class ChangeBuffer {
 
@@ -22,11 +22,7 @@ public final class ChangeBuffer {
     /** The heap size of a key, apart from its characters. */
     private static final int KEY_OVERHEAD_BYTES = 90;
 
-    /**
-     * A request to clear a whole cache.
-     *
-     * @param detail a description for the user
-     */
+    /** A request to clear a whole cache, with a description for the user. */
     public record Clear(ClearCause cause, String detail) {}
 
     /**
@@ -34,8 +30,8 @@ public final class ChangeBuffer {
      *
      * @param keysByCache the canonical keys of the changed rows
      * @param tablesByCache their tables, as the rules name them
-     * @param heartbeats tokens that were committed to measure progress. All changes logged before them are in this batch or an earlier one
-     * @param transactionIds PostgreSQL's IDs of the transactions that made the changes
+     * @param heartbeats their numbers. All changes logged before them are in this batch or an earlier one
+     * @param transactionIds PostgreSQL's IDs of the transactions that made the changes, by which the taker waits until these are visible
      */
     public record Batch(
             Map<String, Set<String>> keysByCache,
@@ -71,15 +67,16 @@ public final class ChangeBuffer {
     synchronized void addKey(String cache, String key) {
         if (bufferedBytes > MAX_BYTES) {
             addClear(cache, ClearCause.TOO_MANY_KEYS, "rows changed faster than their cache entries could be evicted");
-        } else if (!batch.clearsByCache.containsKey(cache)
-                && batch.keysByCache
-                        .computeIfAbsent(cache, any -> new HashSet<>())
-                        .add(key)) {
-            bufferedBytes += KEY_OVERHEAD_BYTES + 2L * key.length();
+        } else if (!batch.clearsByCache.containsKey(cache)) {
+            Set<String> keys = batch.keysByCache.computeIfAbsent(cache, any -> new HashSet<>());
+            if (keys.add(key)) {
+                bufferedBytes += KEY_OVERHEAD_BYTES + 2L * key.length();
+            }
         }
         recordTransaction();
     }
 
+    /** Replaces the keys that are buffered for this cache. */
     public synchronized void addClear(String cache, ClearCause cause, String detail) {
         if (!batch.clearsByCache.containsKey(cache)) {
             batch.clearsByCache.put(cache, new Clear(cause, detail));

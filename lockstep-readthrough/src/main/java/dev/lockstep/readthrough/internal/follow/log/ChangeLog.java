@@ -11,7 +11,7 @@ import java.util.function.Consumer;
  */
 public interface ChangeLog extends AutoCloseable {
 
-    /** The state column of {@code lockstep_gate}, which records which Redis entries are valid, and the server that returned it. */
+    /** The text of the gate, and the ID of the server that returned it. */
     record GateReply(String state, String server) {}
 
     /**
@@ -43,7 +43,7 @@ public interface ChangeLog extends AutoCloseable {
      */
     ResolvedRules open(Consumer<String> onWaiting) throws SQLException, InterruptedException;
 
-    /** Commits a positive token. When {@link #take} returns it, all earlier commits have been delivered. */
+    /** Commits a heartbeat with a positive number, and reads the gate. When {@link #take} returns it, all earlier commits have arrived. */
     GateReply writeHeartbeat(long token) throws SQLException;
 
     /** Waits up to the timeout for changes, and returns them once they are visible to other connections. */

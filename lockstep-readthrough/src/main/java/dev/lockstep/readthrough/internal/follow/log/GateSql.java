@@ -1,8 +1,7 @@
 package dev.lockstep.readthrough.internal.follow.log;
 
 /**
- * The SQL fragments with which a change log reader queries the cache's state table, {@code lockstep_gate}, and verifies that it is on the
- * primary.
+ * The SQL fragments with which a change log reader queries {@code lockstep_gate}, and verifies that it is on the primary.
  *
  * @param schema the table's schema
  * @param table the qualified table name, with the schema quoted

@@ -40,7 +40,7 @@ public record LogContext(
                 .toList();
     }
 
-    /** Not a condition for creating a reader, since the rest of the set-up can be checked without the library. */
+    /** A reader calls it only before it opens the binlog, so that the rest of the set-up can be checked without the library. */
     public static void requireBinlogLibrary() throws WrongSetUpException {
         requireClass(BINLOG_CLIENT, "io.debezium:mysql-binlog-connector-java:0.42.1");
     }

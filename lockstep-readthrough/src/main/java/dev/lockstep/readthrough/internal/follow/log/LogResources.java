@@ -50,14 +50,10 @@ public final class LogResources implements AutoCloseable {
         return connection;
     }
 
-    /**
-     * Registers a resource to close.
-     *
-     * @throws SQLException if this object is already closed; the resource is then closed at once
-     */
+    /** Registers a resource, to be closed before all earlier ones. If this object is already closed, closes it at once and throws. */
     public void add(AutoCloseable resource) throws SQLException {
         synchronized (this) {
-            resources.add(0, resource);
+            resources.addFirst(resource);
             if (!closed) {
                 return;
             }

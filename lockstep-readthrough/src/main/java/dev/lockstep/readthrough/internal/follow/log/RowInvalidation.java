@@ -8,7 +8,6 @@ import org.jspecify.annotations.Nullable;
  * Turns the changed rows of one table into invalidations of one cache, by one rule.
  *
  * @param ruleTable the table or pattern as the rule has it
- * @param wildcard the part of the table's name that a pattern has matched
  */
 public record RowInvalidation(String cache, String ruleTable, RowNamer namer, String wildcard) {
 

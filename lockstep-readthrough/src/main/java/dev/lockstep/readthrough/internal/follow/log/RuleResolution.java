@@ -18,8 +18,8 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Collects the result of checking one cache's invalidation rules against a database's catalog. A rule such as {@code offer(product_id)} says
- * that a changed row evicts the key in that column. Its table may be a pattern, such as {@code tenant_*.offer}.
+ * Collects the result of checking one cache's rules against a database's catalog. For each rule in turn, the caller finds its tables and
+ * their columns, calls {@link #addRule}, and then {@link #addTable} for each table. {@link #addTo} hands over the result.
  */
 public final class RuleResolution {
 
@@ -42,6 +42,7 @@ public final class RuleResolution {
     public final SetUpProblems toleratedProblems = new SetUpProblems();
 
     private final List<List<KeyKind>> kindsByRule = new ArrayList<>();
+    /** The wildcards of all tables whose rule has one in its key. Each namer shares this set, and so sees later additions. */
     private final SortedSet<String> tenants = new TreeSet<>();
 
     public RuleResolution(String cache) {
@@ -77,7 +78,7 @@ public final class RuleResolution {
     public void reportMissingColumn(Rule rule, List<Column> columns) {
         List<String> names = columns.stream().map(Column::name).toList();
         String missing = rule.columns().stream()
-                .filter(column -> column.resolveAmong(names, true) == null)
+                .filter(column -> column.resolveAmong(names, /* likePostgresql= */ true) == null)
                 .map(SqlIdentifier::toString)
                 .collect(Collectors.joining(" or "));
         report(
@@ -110,7 +111,7 @@ public final class RuleResolution {
         return rule.key() == null ? null : new RowNamer(rule, kinds, tenants);
     }
 
-    /** @param wildcard the part of the table's name that the rule's pattern has matched */
+    /** Records the table's tenant, if the rule's key has one, and returns what turns its changed rows into invalidations. */
     public RowInvalidation addTable(Rule rule, RowNamer namer, String wildcard) {
         if (rule.variables().contains(SqlIdentifier.WILDCARD)) {
             tenants.add(Objects.requireNonNull(KeyKind.TENANT_NAME.canonicalize(wildcard)));
@@ -118,6 +119,7 @@ public final class RuleResolution {
         return new RowInvalidation(cache, rule.qualifiedTable(), namer, wildcard);
     }
 
+    /** The kind that one column has in all tables of a rule. If there is no usable one, reports that and returns OPAQUE. */
     private KeyKind commonKind(Rule rule, List<Column> inEachTable) {
         Set<KeyKind> kinds = EnumSet.noneOf(KeyKind.class);
         for (Column column : inEachTable) {

@@ -10,8 +10,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Collects the configuration problems that prevent reading a database's change log, with the SQL and the settings that fix them, to report
- * all at once. Confined to one thread.
+ * Collects the problems of the set-up, with the SQL and the settings that fix them, to report all at once. A problem prevents the start,
+ * unless it came by {@link #addTolerated}. A warning is no problem. Confined to one thread.
  */
 public final class SetUpProblems {
 
@@ -44,7 +44,7 @@ public final class SetUpProblems {
         settingsByHeading.computeIfAbsent(heading, any -> new LinkedHashSet<>()).addAll(List.of(lines));
     }
 
-    /** Its statement comes after all others, since a published table without a replica identity refuses updates. */
+    /** The statement that publishes it is printed last: until the others give the table a replica identity, it would refuse updates. */
     public void addUnpublishedTable(Rule rule, String table) {
         add(rule, "needs its table to be added to the PostgreSQL publication 'lockstep'");
         publishStatements.add("alter publication lockstep add table " + table);
@@ -93,14 +93,14 @@ public final class SetUpProblems {
         return !publishStatements.isEmpty();
     }
 
-    /** For a running follower, whose status shows the message. */
+    /** Throws the short form, for the status of a running follower. */
     public void throwIfFatal() throws WrongSetUpException {
         if (preventsStart) {
             throw new WrongSetUpException(toString());
         }
     }
 
-    /** For the check at the start. */
+    /** Throws the full {@linkplain #toReport report}, for the check at the start. */
     public void reportIfFatal(SetUpContext setUpContext) throws WrongSetUpException {
         if (preventsStart) {
             throw new WrongSetUpException(toReport(setUpContext), this);

@@ -12,7 +12,7 @@ public final class FollowerTls {
     private FollowerTls() {}
 
     /**
-     * The follower does not inherit the settings, since its host may have another certificate.
+     * Compares the modes. A follower with its own URL cannot just inherit the pool's settings, since its host may have another certificate.
      *
      * @param pooled a connection of the pool
      * @throws IllegalArgumentException if the follower's TLS mode is weaker

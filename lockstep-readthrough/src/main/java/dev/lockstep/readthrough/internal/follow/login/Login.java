@@ -35,7 +35,7 @@ public record Login(
             DataSource source, Login fallback, @Nullable String url, @Nullable String user, @Nullable String password) {
         Object pool = unwrapped(source);
         Properties driverProperties = new Properties();
-        if (url == null) {
+        if (url == null) { // the pool's TLS settings suit only its own host
             driverProperties.putAll(fallback.driverProperties);
         }
         if (invokeFirstGetter(pool, "getDataSourceProperties", "getConnectionProperties")
@@ -86,6 +86,7 @@ public record Login(
         }
     }
 
+    /** The pool behind up to five wrappers, such as Spring's proxies and routers: the first object that knows a URL. */
     private static Object unwrapped(DataSource source) {
         Object pool = source;
         for (int depth = 0; depth < 5 && invokeFirstGetter(pool, "getJdbcUrl", "getUrl", "getURL") == null; depth++) {
@@ -104,9 +105,7 @@ public record Login(
         return pool;
     }
 
-    /**
-     * Returns the first non-null result of these getters, or null. JDBC has no API for a DataSource's settings, so this uses reflection.
-     */
+    /** The first non-null result of these getters, or null. JDBC has no API for a DataSource's settings, so this uses reflection. */
     private static @Nullable Object invokeFirstGetter(Object bean, String... getters) {
         for (String getter : getters) {
             try {

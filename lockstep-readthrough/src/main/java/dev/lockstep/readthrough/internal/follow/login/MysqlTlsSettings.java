@@ -165,6 +165,7 @@ public final class MysqlTlsSettings {
         if (!isMariaDbDriver) {
             return isOn("fipsCompliantJsse") ? Mode.VERIFY_CA : Mode.REQUIRED;
         }
+        // If no setting shows why MariaDB's driver encrypts, assume its strictest mode.
         return get("sslMode") == null && !isOn("trustServerCertificate") ? Mode.VERIFY_IDENTITY : Mode.REQUIRED;
     }
 
@@ -209,7 +210,7 @@ public final class MysqlTlsSettings {
         return store("clientCertificateKeyStore", "keyStore");
     }
 
-    /** What stands in for a missing {@link #keyStore}. */
+    /** The JVM's key store, which stands in for a missing {@link #keyStore}; null if there is none, or the driver must not use it. */
     public @Nullable Store systemKeyStore() {
         String location = System.getProperty("javax.net.ssl.keyStore", "");
         if (location.isEmpty() || (get("fallbackToSystemKeyStore") != null && !isOn("fallbackToSystemKeyStore"))) {
@@ -285,7 +286,7 @@ public final class MysqlTlsSettings {
         return value == null ? null : decode(value);
     }
 
-    /** The last of several counts. */
+    /** If the URL has the option several times, the last one counts. */
     private @Nullable String ofUrl(String name) {
         String value = null;
         for (String parameter : login.url().replaceFirst("^[^?]*\\??", "").split("&", -1)) {

@@ -102,10 +102,7 @@ final class BinlogConnection {
                 : new SQLException(message, state, cause);
     }
 
-    /**
-     * Starts the reader thread and waits for the first event. Returns false if the host's server ID differs from that of the JDBC
-     * connection.
-     */
+    /** Starts the reader thread and waits for the first event. Returns false if this host is not the server of the JDBC connection. */
     private boolean connect(
             BinaryLogClient client, BinlogEventHandler events, ChangeBuffer buffer, LogResources resources)
             throws SQLException, InterruptedException, ExecutionException, TimeoutException {
@@ -120,12 +117,10 @@ final class BinlogConnection {
         client.setHeartbeatInterval(HEARTBEAT_MILLIS);
 
         CompletableFuture<Boolean> reachedExpectedServer = new CompletableFuture<>();
-        // A failure before the first event fails this call. A later one goes to the buffer, if the server was the
-        // right one.
         Consumer<Throwable> fail = cause -> {
-            if (!reachedExpectedServer.completeExceptionally(cause)
-                    && !reachedExpectedServer.isCompletedExceptionally()
-                    && reachedExpectedServer.join()) {
+            // Before the first event, it fails this call. Later it goes to the buffer, if the server was the right one.
+            boolean isLater = !reachedExpectedServer.completeExceptionally(cause);
+            if (isLater && !reachedExpectedServer.isCompletedExceptionally() && reachedExpectedServer.join()) {
                 buffer.fail(cause);
             }
         };
@@ -136,7 +131,7 @@ final class BinlogConnection {
             }
         });
         Consumer<Event> listener = event -> {
-            reachedExpectedServer.complete(client.getMasterServerId() == serverId);
+            reachedExpectedServer.complete(client.getMasterServerId() == serverId); // only the first event decides
             try {
                 if (reachedExpectedServer.join()) {
                     events.onEvent(event);
@@ -160,7 +155,7 @@ final class BinlogConnection {
             return connected;
         } finally {
             if (!connected) {
-                reachedExpectedServer.complete(false);
+                reachedExpectedServer.complete(false); // so that the reader thread's last failure is ignored
                 close(socket);
             }
         }

@@ -38,8 +38,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decodes binlog events with the binlog library, holding one event in memory at a time, also within a compressed transaction. It skips the
- * rows of unrelated tables, which saves work, and avoids failures on column types that the library does not know.
+ * Replaces the read loop of the binlog library, and passes each decoded event to a listener. It holds one event in memory at a time, also
+ * within a compressed transaction. It skips the rows of unrelated tables, to save work and avoid failures on unknown column types.
  */
 @SuppressWarnings("rawtypes") // as the library has it
 final class BinlogDecoder extends EventDeserializer {
@@ -78,7 +78,7 @@ final class BinlogDecoder extends EventDeserializer {
                     new DeleteRowsEventDataDeserializer(tables).setMayContainExtraInformation(extended));
         }
         setCompatibilityMode(CompatibilityMode.CHAR_AND_BINARY_AS_BYTE_ARRAY);
-        // The library configures only its own classes, so wrap them afterwards.
+        // That call configures only the library's own decoders, so they are wrapped after it.
         deserializers.replaceAll(
                 (type, delegate) -> EventType.isRowMutation(type) ? in -> decodeRows(in, delegate) : delegate);
         deserializers.put(EventType.TABLE_MAP, this::decodeTableMap);
@@ -135,9 +135,9 @@ final class BinlogDecoder extends EventDeserializer {
         ByteArrayInputStream head = new ByteArrayInputStream(event);
         TableMapEventData table = new TableMapEventData();
         table.setTableId(head.readLong(TABLE_ID_BYTES));
-        head.read(3); // flags, and the length of the name
+        head.read(3); // two bytes of flags, and the length of the schema's name
         table.setDatabase(head.readZeroTerminatedString());
-        head.read(1);
+        head.read(1); // the length of the table's name
         table.setTable(head.readZeroTerminatedString());
         if (!handler.needsRows(table)) {
             return table;
@@ -158,6 +158,7 @@ final class BinlogDecoder extends EventDeserializer {
         if (!handler.needsRows(new ByteArrayInputStream(tableId).readLong(TABLE_ID_BYTES))) {
             return null;
         }
+        // The library's decoder expects the whole event, so put the table ID back in front of the rest.
         byte[] event = Arrays.copyOf(tableId, TABLE_ID_BYTES + in.available());
         in.fill(event, TABLE_ID_BYTES, event.length - TABLE_ID_BYTES);
         return delegate.deserialize(new ByteArrayInputStream(event));
@@ -165,9 +166,11 @@ final class BinlogDecoder extends EventDeserializer {
 
     /** Delivers the events of a compressed transaction as they are decompressed, and returns an empty payload. */
     private EventData decodeTransaction(ByteArrayInputStream in) throws IOException {
+        // Skip the header's fields, each a type, a length and a value, up to type 0. The algorithm is always Zstandard.
         while (in.readPackedInteger() != 0) {
-            in.read(in.readPackedInteger()); // a header field: a size, or the algorithm, which is always Zstandard
+            in.read(in.readPackedInteger());
         }
+        // The inner events have no checksums. A new decoder expects none, since it has seen no format description.
         BinlogDecoder withoutChecksums = new BinlogDecoder(handler, listener, onFailure);
         try (ByteArrayInputStream events = new ByteArrayInputStream(Zstandard.decompress(in))) {
             while (events.peek() >= 0) {
@@ -184,7 +187,7 @@ final class BinlogDecoder extends EventDeserializer {
         static InputStream decompress(InputStream in) throws IOException {
             return new BufferedInputStream(new ZstdInputStream(new FilterInputStream(in) {
                 @Override
-                public void close() {}
+                public void close() {} // the connection stays open
             }));
         }
     }

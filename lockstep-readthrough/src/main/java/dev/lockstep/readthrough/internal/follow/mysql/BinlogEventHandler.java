@@ -33,9 +33,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Translates binlog events into cache invalidations, which it adds to a buffer: the keys of changed rows, or a clear of the whole cache if
- * the keys are unknown. A <em>followed</em> table is one that a cache depends on.
+ * the keys are unknown. A <em>followed</em> table is one that a cache depends on. DDL on one, or an unknown event, is a gap.
  *
- * <p>After DDL on a followed table, or an unknown event, it throws {@code LogGapException}. That ends the stream and clears all its caches.
+ * <p>Row events name their table by an ID, which a TABLE_MAP event of the same transaction has announced. Other changes arrive as SQL text.
  * "The library" below is mysql-binlog-connector-java. Confined to the thread that reads the binlog.
  */
 final class BinlogEventHandler {
@@ -62,7 +62,7 @@ final class BinlogEventHandler {
             "VIEW_CHANGE",
             "TRANSACTION_PAYLOAD");
 
-    /** The index of {@code version} in {@code lockstep_gate}, where log readers write heartbeats to measure their progress. */
+    /** The index of {@code version} in {@code lockstep_gate}, where followers write their heartbeats, as positive numbers. */
     private static final int HEARTBEAT_COLUMN = 1;
 
     /** LOG_EVENT_IGNORABLE_F, as on the event with which MariaDB begins an encrypted file. The server decrypts what it sends. */
@@ -79,6 +79,8 @@ final class BinlogEventHandler {
     private final Supplier<MysqlTables> tableMetadata;
     private final Map<Long, MappedTable> tablesById = new HashMap<>();
     private final Map<String, List<MysqlTables.Dependency>> dependenciesByTable = new HashMap<>();
+
+    // Set with the metadata: the caches with valid rules, and what finds the followed schemas and tables in SQL text.
     private Set<String> cacheNames = Set.of();
     private Pattern schemaPattern = StatementEffect.MATCH_NOTHING;
     private @Nullable Pattern tablePattern;
@@ -175,7 +177,7 @@ final class BinlogEventHandler {
     }
 
     private void onQuery(QueryEventData query, Pattern tableNames) throws LogGapException {
-        // Another schema may have a table of the same name.
+        // Another schema may have a table of the same name, so a table's name counts only beside a followed schema's.
         boolean mentionsFollowedSchema = schemaPattern
                 .matcher(query.getDatabase() + " " + query.getSql())
                 .find();
@@ -213,6 +215,7 @@ final class BinlogEventHandler {
         } else {
             tablesById.remove(table.getTableId());
         }
+        // A table that a cache's pattern matches, but that the metadata lacks, has unknown keys.
         cacheByPattern.forEach((pattern, cache) -> {
             if (cacheNames.contains(cache)
                     && dependencies.stream()
@@ -255,11 +258,7 @@ final class BinlogEventHandler {
         return !affected.isEmpty();
     }
 
-    /**
-     * A row before or after a change. It may lack columns.
-     *
-     * @param values of the included columns only
-     */
+    /** A row before or after a change. It may lack columns, and has the values of the included ones only. */
     @SuppressWarnings("ArrayRecordComponent")
     private record RowImage(BitSet included, Serializable[] values) {
 

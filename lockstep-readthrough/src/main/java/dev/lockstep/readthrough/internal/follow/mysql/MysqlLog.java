@@ -31,11 +31,11 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads cache invalidations from the binlog of MySQL or MariaDB, starting at its current end.
+ * Reads cache invalidations from the binlog of MySQL or MariaDB, starting at its current end. A reader thread fills a buffer, which {@code
+ * take} drains. A JDBC connection checks the set-up, reads the catalog, and writes to {@code lockstep_gate}.
  *
- * <p>It uses the table {@code lockstep_gate}. Row 1 is the gate. A heartbeat writes a random positive number (a token) to row 2; reading it
- * back from the binlog shows that all earlier changes have arrived. Negative tokens are written only to wait until earlier commits are
- * visible.
+ * <p>Row 1 of that table is the gate. A heartbeat writes a random positive number (a token) to row 2. Negative tokens are written only to
+ * wait until earlier commits are visible.
  */
 public final class MysqlLog implements ChangeLog {
 
@@ -50,9 +50,8 @@ public final class MysqlLog implements ChangeLog {
               'log_bin_compress', 'binlog_row_value_options', 'wsrep_on', 'log_slave_updates', 'basedir', 'aurora_version')""";
 
     private final LogContext context;
-    /** The tables and key columns that each cache depends on. */
     private Map<String, List<Rule>> rulesByCache;
-
+    /** Adds rules for the tables of {@code follow=auto}; null if no cache has that. */
     private final @Nullable TableDiscovery discovery;
 
     private final ChangeBuffer buffer = new ChangeBuffer();
@@ -87,10 +86,7 @@ public final class MysqlLog implements ChangeLog {
         return settings.getOrDefault("version", "").contains("MariaDB");
     }
 
-    /**
-     * Checks the server's settings, the privileges and the rules without changing data. Reports all problems at once, with the SQL that
-     * fixes them.
-     */
+    /** Reports all problems at once. What it can test depends on the {@link Access}; for the rest it suggests grants to be safe. */
     @Override
     public CheckResult check(Consumer<String> warnings) throws SQLException, InterruptedException {
         Login login = context.logins().get();
@@ -100,14 +96,14 @@ public final class MysqlLog implements ChangeLog {
             checkGate(problems);
         }
         ResolvedRules resolved = readTableMetadata(rulesByCache, problems).rules();
+        boolean hasInvalidRules = !resolved.errorsByCache().isEmpty();
         if (access == Access.OTHER_ACCOUNT) {
-            setUp(problems).grantTables(connection(), rulesByCache, List.of());
-        } else if (access == Access.OWN_LOGIN
-                && problems.preventsStart()
-                && !resolved.errorsByCache().isEmpty()) {
-            setUp(problems).grantHiddenTables(connection(), resources, rulesByCache);
+            setUp(problems).suggestTableGrants(connection(), rulesByCache, List.of());
+        } else if (access == Access.OWN_LOGIN && problems.preventsStart() && hasInvalidRules) {
+            setUp(problems).suggestGrantsOfHiddenTables(connection(), resources, rulesByCache);
         }
-        if (!checkBinlog(access == Access.OWN_LOGIN ? login : null, problems) && access != Access.OTHER_ACCOUNT) {
+        boolean hasTestedPrivilege = checkBinlog(access == Access.OWN_LOGIN ? login : null, problems);
+        if (!hasTestedPrivilege && access != Access.OTHER_ACCOUNT) {
             setUp(problems).checkReplicationGrant(connection());
         }
         problems.reportIfFatal(context.setUpContext());
@@ -135,11 +131,12 @@ public final class MysqlLog implements ChangeLog {
         return new MysqlSetUp(settings, account, context, problems);
     }
 
-    /** How a check reaches the server. If that refuses the follower's login, it goes on with a connection of the application. */
+    /** How a check reaches the server. If the follower's login is refused, the check borrows a connection of the application. */
     private enum Access {
         OWN_LOGIN,
         /** The application has the follower's account, so its connection shows the follower's privileges. */
         SAME_ACCOUNT,
+        /** The application has another account, so the follower's privileges cannot be tested. */
         OTHER_ACCOUNT
     }
 
@@ -151,14 +148,14 @@ public final class MysqlLog implements ChangeLog {
             problems.add(SetUpProblems.describe(refusal) + ". " + SettingNames.LOGIN_HINT);
         }
         connection = resources.borrow(context.setUpContext());
-        readServer(problems);
+        readAndCheckServer(problems);
         String user = MysqlTables.Table.quote(login.userName());
         if (account.startsWith(user + "@")) {
-            readFilters(problems);
+            readAndCheckFilters(problems);
             return Access.SAME_ACCOUNT;
         }
         account = user + "@`%`";
-        setUp(problems).grantAll();
+        setUp(problems).suggestAllGrants();
         return Access.OTHER_ACCOUNT;
     }
 
@@ -194,7 +191,7 @@ public final class MysqlLog implements ChangeLog {
             problems.add(SetUpProblems.describe(e));
             return false;
         } catch (SQLException e) {
-            if ("42000".equals(e.getSQLState()) || "28000".equals(e.getSQLState())) {
+            if ("42000".equals(e.getSQLState()) || "28000".equals(e.getSQLState())) { // access denied
                 setUp(problems).addMissingReplicationPrivilege(SetUpProblems.describe(e));
             } else if (hasLog) {
                 problems.add(SetUpProblems.describe(e));
@@ -209,11 +206,11 @@ public final class MysqlLog implements ChangeLog {
         Row.executeUnprepared(
                 connection(),
                 "set session sql_mode = '', sql_quote_show_create = 1, lock_wait_timeout = 5, innodb_lock_wait_timeout = 5");
-        readServer(problems);
-        readFilters(problems);
+        readAndCheckServer(problems);
+        readAndCheckFilters(problems);
     }
 
-    private void readServer(SetUpProblems problems) throws SQLException {
+    private void readAndCheckServer(SetUpProblems problems) throws SQLException {
         Row.executeUnprepared(connection(), SETTINGS_QUERY)
                 .forEach(row -> settings.put(row.text(0).toLowerCase(Locale.ROOT), row.text(1)));
         String user = Row.queryOne(connection(), "select current_user()").text(0);
@@ -223,7 +220,7 @@ public final class MysqlLog implements ChangeLog {
         setUp(problems).checkServer();
     }
 
-    private void readFilters(SetUpProblems problems) throws SQLException {
+    private void readAndCheckFilters(SetUpProblems problems) throws SQLException {
         boolean hasNewSyntax =
                 !isMariaDb() && !settings.getOrDefault("version", "").matches("8\\.[0-3]\\..*");
         try {
@@ -235,7 +232,7 @@ public final class MysqlLog implements ChangeLog {
                 isLogged = schema -> status.text(2).isEmpty() ? !ignored.contains(schema) : included.contains(schema);
             }
         } catch (SQLException e) {
-            if (!"42000".equals(e.getSQLState())) {
+            if (!"42000".equals(e.getSQLState())) { // access denied
                 throw e;
             }
             setUp(problems).addMissingReplicationPrivilege(SetUpProblems.describe(e));
@@ -303,7 +300,7 @@ public final class MysqlLog implements ChangeLog {
         if (!readTableMetadata(rulesByCache, new SetUpProblems()).equals(tables)) {
             throw tableAltered(); // the fingerprint may be newer than the metadata
         }
-        tableMetadata.complete(tables);
+        tableMetadata.complete(tables); // the reader thread has been waiting for it
         return tables.rules();
     }
 

@@ -13,8 +13,7 @@ import java.util.Map;
 import java.util.regex.Pattern;
 
 /**
- * Checks the settings of a MySQL or MariaDB server and the follower's account, and tells the administrator what to change. The steps
- * differ on Amazon RDS.
+ * Checks a MySQL or MariaDB server and the follower's account, and adds to the problems what to change. Amazon RDS needs other steps.
  *
  * @param variables the server's global variables
  * @param account the follower's, quoted for GRANT
@@ -83,7 +82,7 @@ record MysqlSetUp(Map<String, String> variables, String account, LogContext cont
     }
 
     /** For an account that cannot log in, and whose privileges the application's account cannot see. */
-    void grantAll() {
+    void suggestAllGrants() {
         problems.add(
                 "The SQL below grants all privileges that the change log follower needs. It assumes that the"
                         + " account " + account + " exists",
@@ -99,28 +98,23 @@ record MysqlSetUp(Map<String, String> variables, String account, LogContext cont
         return "grant replication slave, replication client on *.* to " + account;
     }
 
-    /**
-     * Grants the tables that the follower's connection does not see. It would see the foreign keys of such a table only after the first
-     * grant, and then need a second.
-     */
-    void grantHiddenTables(Connection ofFollower, LogResources resources, Map<String, List<Rule>> rulesByCache) {
+    /** Finds them through the application's connection. The follower would see a table's cascading parents only after its grant. */
+    void suggestGrantsOfHiddenTables(
+            Connection ofFollower, LogResources resources, Map<String, List<Rule>> rulesByCache) {
         try {
             List<MysqlTables.Table> visible =
                     Row.queryAll(ofFollower, "select table_schema, table_name from information_schema.tables").stream()
                             .map(row -> new MysqlTables.Table(row.text(0), row.text(1)))
                             .toList();
-            grantTables(resources.borrow(context.setUpContext()), rulesByCache, visible);
+            suggestTableGrants(resources.borrow(context.setUpContext()), rulesByCache, visible);
         } catch (SQLException e) {
-            // The report has the tables that the rules name.
+            // The report still has the grants for the tables that the rules name themselves.
         }
     }
 
-    /**
-     * Grants the tables that these rules need, as the application's account finds them.
-     *
-     * @param visible the tables that need no grant
-     */
-    void grantTables(Connection ofApplication, Map<String, List<Rule>> rulesByCache, List<MysqlTables.Table> visible)
+    /** For the tables that these rules need, as the application's account finds them, except those that are visible already. */
+    void suggestTableGrants(
+            Connection ofApplication, Map<String, List<Rule>> rulesByCache, List<MysqlTables.Table> visible)
             throws SQLException {
         String defaultSchema = context.schemas().getFirst();
         MysqlTables tables = MysqlTables.read(

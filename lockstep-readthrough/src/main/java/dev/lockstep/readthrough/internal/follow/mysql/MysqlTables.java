@@ -29,9 +29,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The MySQL or MariaDB tables whose binlog changes invalidate caches, resolved from each cache's rules. The rule {@code offer(product_id)}
- * means that a changed row of {@code offer} invalidates the key in its column {@code product_id}. With {@code offer(*)}, any change clears
- * the cache. Tables whose foreign keys cascade into these tables are included.
+ * The MySQL or MariaDB tables whose binlog changes invalidate caches, resolved from each cache's rules. They include the tables whose
+ * foreign keys cascade into these.
  *
  * @param rules for each cache, the types of its key columns, or the error in its rules
  */
@@ -64,11 +63,7 @@ public record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, Chan
     /** Any change empties the cache. */
     record WholeTable(String cache) implements Dependency {}
 
-    /**
-     * A dependency in which columns make up the cache key.
-     *
-     * @param columnCount the number of columns in the table
-     */
+    /** These columns make up the cache key. The count is that of all columns of the table, to notice rows of another layout. */
     record KeyColumns(RowInvalidation invalidation, List<KeyColumn> columns, int columnCount) implements Dependency {
         @Override
         public String cache() {
@@ -141,7 +136,8 @@ public record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, Chan
             for (Rule rule : cache.getValue()) {
                 resolver.resolve(rule);
             }
-            if (result.addTo(rules, problems)) {
+            boolean canBeFollowed = result.addTo(rules, problems);
+            if (canBeFollowed) {
                 resolver.dependenciesByTable.forEach((table, dependencies) -> dependenciesByTable
                         .computeIfAbsent(table, any -> new ArrayList<>())
                         .addAll(dependencies));
@@ -192,7 +188,7 @@ public record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, Chan
         }
         String inSchema = " and lower(table_schema) like lower(?)";
         String otherPatterns = (" or lower(table_name) like lower(?)" + inSchema).repeat(patterns.size() - 1);
-        SqlIdentifier schema = new SqlIdentifier(defaultSchema, true);
+        SqlIdentifier schema = new SqlIdentifier(defaultSchema, /* quoted= */ true);
         return Row.queryAll(
                 connection,
                 TABLES_QUERY + inSchema + otherPatterns + " order by 1, 2",
@@ -236,7 +232,7 @@ public record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, Chan
             for (Table table : wildcardByTable.keySet()) {
                 List<Column> columns = columnsOf(table);
                 columnsByTable.put(table, columns);
-                List<Column> keyColumns = RuleResolution.findColumns(rule, columns, false);
+                List<Column> keyColumns = RuleResolution.findColumns(rule, columns, /* likePostgresql= */ false);
                 if (keyColumns != null) {
                     keyColumnsByTable.put(table, keyColumns);
                 }
@@ -267,8 +263,8 @@ public record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, Chan
         /** The rule's tables, each with the text at the pattern's asterisk. Reports a problem if there is none. */
         private Map<Table, String> findTables(Rule rule) throws SQLException {
             if (!rule.isPattern()) {
-                Table table = findTable(
-                        rule, Objects.requireNonNullElse(rule.schema(), new SqlIdentifier(schema, true)), rule.table());
+                SqlIdentifier defaultSchema = new SqlIdentifier(schema, /* quoted= */ true);
+                Table table = findTable(rule, Objects.requireNonNullElse(rule.schema(), defaultSchema), rule.table());
                 return table == null ? Map.of() : Map.of(table, "");
             }
             Map<Table, String> wildcardByTable = new HashMap<>();
@@ -286,12 +282,12 @@ public record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, Chan
         }
 
         private @Nullable Table findTable(Rule rule, SqlIdentifier schemaName, SqlIdentifier name) throws SQLException {
-            List<Row> tables = query(TABLES_QUERY, name.toLike());
-            Row schemaRow = Row.findByName(tables, 0, schemaName, false);
+            List<Row> tables = cachedQuery(TABLES_QUERY, name.toLike());
+            Row schemaRow = Row.findByName(tables, 0, schemaName, /* likePostgresql= */ false);
             List<Row> inSchema = tables.stream()
                     .filter(row -> schemaRow != null && row.text(0).equals(schemaRow.text(0)))
                     .toList();
-            Row tableRow = Row.findByName(inSchema, 1, name, false);
+            Row tableRow = Row.findByName(inSchema, 1, name, /* likePostgresql= */ false);
             if (tableRow == null) {
                 Table missing = new Table(schemaName.text(), name.text());
                 result.report(
@@ -304,6 +300,7 @@ public record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, Chan
             return checkTable(rule, tableRow);
         }
 
+        /** Reports a table whose changes the binlog lacks. Returns null unless it is an InnoDB table. */
         private @Nullable Table checkTable(Rule rule, Row tableRow) {
             Table table = new Table(tableRow.text(0), tableRow.text(1));
             String engine = tableRow.text(2);
@@ -324,7 +321,7 @@ public record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, Chan
             return table;
         }
 
-        private List<Row> query(String sql, String... parameters) throws SQLException {
+        private List<Row> cachedQuery(String sql, String... parameters) throws SQLException {
             List<String> key =
                     Stream.concat(Stream.of(sql), Stream.of(parameters)).toList();
             List<Row> rows = rowsByQuery.get(key);
@@ -338,7 +335,7 @@ public record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, Chan
         }
 
         private List<Column> columnsOf(Table table) throws SQLException {
-            return query(COLUMNS_QUERY, table.schema(), table.name()).stream()
+            return cachedQuery(COLUMNS_QUERY, table.schema(), table.name()).stream()
                     .filter(row -> row.text(5).equals(table.name()))
                     .map(row -> new Column(
                             row.text(0),
@@ -364,9 +361,11 @@ public record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, Chan
         private void addParents(Rule rule, Table child) throws SQLException {
             String definition;
             try {
-                definition = query("show create table " + child.quoted()).get(0).text(1);
+                definition = cachedQuery("show create table " + child.quoted())
+                        .get(0)
+                        .text(1);
             } catch (SQLException e) {
-                if (!"42000".equals(e.getSQLState())) {
+                if (!"42000".equals(e.getSQLState())) { // access denied
                     throw e;
                 }
                 result.report(
@@ -379,7 +378,7 @@ public record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, Chan
                 boolean onDelete = foreignKey.group(4).matches(".*ON DELETE (CASCADE|SET).*");
                 boolean onUpdate = foreignKey.group(4).matches(".*ON UPDATE (CASCADE|SET).*");
                 SqlIdentifier schemaName = foreignKey.group(1) == null
-                        ? new SqlIdentifier(child.schema(), true)
+                        ? new SqlIdentifier(child.schema(), /* quoted= */ true)
                         : SqlIdentifier.parse(foreignKey.group(1));
                 Table parent = onDelete || onUpdate
                         ? findTable(rule, schemaName, SqlIdentifier.parse(foreignKey.group(2)))

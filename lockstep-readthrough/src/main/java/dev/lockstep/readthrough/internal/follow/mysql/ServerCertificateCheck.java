@@ -58,6 +58,7 @@ record ServerCertificateCheck(
                 names.add(name);
             }
         }
+        // MySQL's driver tries the common name only if there are no alternative names, and MariaDB's always.
         String commonName = names.isEmpty() || isMariaDbDriver ? commonName(certificate) : null;
         if (commonName != null) {
             if (matches(host, commonName)) {

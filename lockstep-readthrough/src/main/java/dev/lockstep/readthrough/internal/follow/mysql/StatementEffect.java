@@ -17,10 +17,11 @@ enum StatementEffect {
     static final Pattern MATCH_NOTHING = Pattern.compile("(?!)");
 
     private static final int MAX_PREFIX_CHARS = 2_000;
+    /** White space and comments. Of an executable comment, which begins with {@code !} or {@code M!}, only the opening is skipped. */
     private static final Pattern COMMENTS =
             Pattern.compile("(?s)(?:\\s|(?:--|#)[^\\n]*|/\\*(?!M?!).*?\\*/|/\\*M?!\\d*)*+");
 
-    /** Amazon RDS writes its own tables by statements. */
+    /** Statements that change no followed table. The last are those by which Amazon RDS writes its own tables. */
     private static final Pattern NO_CHANGE = Pattern.compile(
             "(?is)(begin|commit|rollback|savepoint|xa (start|end|rollback)|grant|revoke|flush|analyze|optimize|create table"
                     + "|(insert into|delete from|update) mysql\\.rds_\\w+)\\b");
@@ -56,13 +57,14 @@ enum StatementEffect {
         if (prefix.matches("(?is)(insert|update|delete|replace|xa commit)\\b.*")) {
             return CHANGES_ROWS;
         }
+        // Search all of the text for followed tables, unless it is known in full and alters only one table.
         Matcher alter = ALTER_ONE_TABLE.matcher(prefix);
         String tableNames = prefix.length() < MAX_PREFIX_CHARS && alter.lookingAt() ? alter.group(1) : sql;
         if (followedTables.matcher(tableNames).find()
                 || SCHEMA_DDL.matcher(prefix).lookingAt()) {
             return CHANGES_TABLE;
         }
-        return DDL.matcher(prefix).lookingAt() ? HARMLESS : CHANGES_ROWS;
+        return DDL.matcher(prefix).lookingAt() ? HARMLESS : CHANGES_ROWS; // an unknown statement may write anything
     }
 
     private static String prefixAfterComments(String sql) {

@@ -46,7 +46,7 @@ final class AutoPlanner implements Planner {
 
     private static final Logger log = LoggerFactory.getLogger("dev.lockstep.readthrough.CachedDatabase");
 
-    /** Plans only widen, so the next load replaces one that is this old. */
+    /** A plan only gains terms, so the next load replaces one that is this old. */
     private static final long PLAN_LIFETIME_NANOS = TimeUnit.HOURS.toNanos(1);
 
     private static final int MAX_WARNINGS = 200;
@@ -75,7 +75,7 @@ final class AutoPlanner implements Planner {
         rowPolicy = new GenerationPolicy("", config.maxLoadMillis());
     }
 
-    /** Spring's caches of one pattern share a name here, which would tell users nothing. */
+    /** Prefers the method, since Spring's caches of one pattern share a name here, which would tell users nothing. */
     private String subjectOf(String method) {
         return method.isEmpty() ? "cache '" + cacheName + "'" : "cached method " + method;
     }
@@ -116,7 +116,7 @@ final class AutoPlanner implements Planner {
             problem = loadProblem == null ? problem : loadProblem;
             widen(terms);
             if (problem == null) {
-                // It may come from an entry that was stored before a table was published.
+                // No load here had a problem. The term may be from an entry whose table was not yet followed.
                 plan = plan.without(Term.of(Dependency.BOUND));
             }
             if (plan.terms().size() > loggedTermCount) {
@@ -202,7 +202,7 @@ final class AutoPlanner implements Planner {
             return stored;
         }
 
-        /** Omits the rows whose values this call does not have, as when another method has stored the entry. */
+        /** The terms that explain a stored entry's dependencies. Omits rows whose values this call lacks, as of another method's entry. */
         private List<Term> termsOf(List<String> dependencies) {
             List<Term> terms = new ArrayList<>();
             Map<String, Set<String>> rowsByColumn = new LinkedHashMap<>();
@@ -246,10 +246,12 @@ final class AutoPlanner implements Planner {
             LoadReads load = new LoadReads(statements, tokens);
             Map<Read, Term> termsByRead = new LinkedHashMap<>();
             load.reads().forEach(read -> termsByRead.put(read, termFor(read)));
+            // What the plan learns. A term for rows is needless beside one for their whole table.
             Set<Term> terms = new HashSet<>(termsByRead.values());
             terms.removeIf(
                     term -> term.input() >= 0 && termsByRead.containsValue(Term.of(Dependency.tableOf(term.name()))));
 
+            // What this entry depends on: for each read, the narrowest choice whose tokens precede the load.
             NavigableSet<String> dependencies = new TreeSet<>();
             for (Read read : load.reads()) {
                 List<Collection<String>> choices = new ArrayList<>(read.lookups());

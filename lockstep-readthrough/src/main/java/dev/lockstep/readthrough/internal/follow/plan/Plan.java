@@ -30,9 +30,9 @@ record Plan(Set<Term> terms) {
     private static final int MAX_PARTS = 64;
 
     /**
-     * A {@link Dependency}, or a column whose value an input has.
+     * Predicts either a fixed {@link Dependency}, such as a table, or the rows in which the named column equals an input.
      *
-     * @param input an index; negative if this is no column
+     * @param input an index; negative for a fixed dependency
      * @param part the index of the input's element or field; negative for the input itself
      */
     record Term(String name, int input, int part) {
@@ -111,7 +111,7 @@ record Plan(Set<Term> terms) {
         return value != null && hasParts ? ObjectFields.parts(value) : List.of();
     }
 
-    /** Reading an ORM's collection may run a query. */
+    /** Whether it is a collection of the JDK. Reading one of an ORM may run a query. */
     private static boolean isPlainCollection(@Nullable Object value) {
         return value instanceof Collection && value.getClass().getClassLoader() == null;
     }

@@ -30,9 +30,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Verifies the hand-written rules of one cache. The caller presumes which rules name the rows of a key. As long as a method's loads agree,
- * or are not observed, its entries have no label. Otherwise its entries are labeled with the indexes of the rules that their own loads
- * confirm, and depend on all rows of the other tables.
+ * Verifies the hand-written rules of one cache against the statements of its loads.
+ *
+ * <p>The caller <em>presumes</em> which rules name the rows of a key. As long as a method's loads agree, or are not observed, its entries
+ * have no label. Once a load differs, the method has a <em>correction</em>. Its entries are then labeled with the indexes of the rules that
+ * their own loads confirm, such as {@code r,0,2}, and depend on all rows of the other tables.
  */
 final class RulePlanner implements Planner {
 
@@ -145,7 +147,7 @@ final class RulePlanner implements Planner {
             Set<Integer> ruleIndexes = new HashSet<>();
             List<String> parts = List.of(label.split(",", -1));
             parts.subList(1, parts.size()).forEach(index -> ruleIndexes.add(Integer.valueOf(index)));
-            correct(ruleIndexes, false);
+            correct(ruleIndexes, /* isContradicted= */ false);
             return labeled(ruleIndexes);
         }
 
@@ -170,6 +172,7 @@ final class RulePlanner implements Planner {
 
         @Override
         public @Nullable Keyspace verify(StatementLog statements, Predicate<ParentToken> isFetched) {
+            // Only statements that are known in full can confirm a rule, but any can contradict one.
             boolean isComplete = checkTables(statements.executions())
                     && statements.incompleteReason() == null
                     && !statements.isOfBatch();
@@ -179,6 +182,7 @@ final class RulePlanner implements Planner {
             Set<Integer> verified = new TreeSet<>();
             boolean isContradicted = false;
             for (List<KeyRule> table : tokens.keyRulesByTable()) {
+                // Keep the presumed rules unless they are contradicted. Without any, take those that are confirmed.
                 List<KeyRule> fitting = table.stream().filter(this::fitsKey).toList();
                 List<KeyRule> assumed = fitting.stream()
                         .filter(rule -> FollowerTokens.applies(rule, presumedRules))
@@ -207,7 +211,7 @@ final class RulePlanner implements Planner {
                 }
                 return isContradicted ? null : unlabeled();
             }
-            // The rules of a method that was contradicted hold only for the loads that show it.
+            // Once a method was contradicted, an incomplete load depends on whole tables, which the empty set means.
             Set<Integer> safe = isComplete || !correction.isContradicted ? verified : Set.of();
             correct(safe, isContradicted);
             return labeled(tokensOf(safe).stream().allMatch(isFetched) ? safe : Set.of());

@@ -30,7 +30,7 @@ final class PgOutputDecoder {
         this.buffer = buffer;
     }
 
-    /** Returns whether the message was a heartbeat, a token that a log reader committed to measure its progress. */
+    /** Adds the message's invalidations to the buffer. Returns whether it was a heartbeat. */
     boolean decode(ByteBuffer message) throws LogGapException {
         char kind = (char) message.get();
         switch (kind) {
@@ -50,6 +50,7 @@ final class PgOutputDecoder {
         return false;
     }
 
+    /** The server describes a table's columns before its first row, and again after they have changed. */
     private void decodeRelation(ByteBuffer message) {
         int tableOid = message.getInt();
         readCString(message); // its schema
@@ -57,8 +58,7 @@ final class PgOutputDecoder {
         message.get(); // its replica identity
         List<String> names = new ArrayList<>();
         for (int left = message.getShort(); left > 0; left--) {
-            // Skip the column's flags.
-            message.get();
+            message.get(); // the column's flags
             names.add(readCString(message));
             message.getLong(); // its type
         }
@@ -72,6 +72,7 @@ final class PgOutputDecoder {
                 .toList();
     }
 
+    /** Reads the rows once for each dependency of the table. One without an invalidation, as of {@code table(*)}, clears its cache. */
     private void decodeRowChange(ByteBuffer message) {
         int tableOid = message.getInt();
         Iterator<List<Integer>> allKeyIndexes = keyIndexesByOid
@@ -82,7 +83,7 @@ final class PgOutputDecoder {
             RowInvalidation invalidation = dependency.invalidation();
             if (invalidation == null) {
                 buffer.addClear(dependency.cache(), ClearCause.TABLE, dependency.table());
-            } else if (!readKeys(message.duplicate(), keyIndexes, invalidation)) {
+            } else if (!tryInvalidateKeys(message.duplicate(), keyIndexes, invalidation)) {
                 buffer.addClear(
                         dependency.cache(),
                         ClearCause.NO_KEYS,
@@ -95,7 +96,7 @@ final class PgOutputDecoder {
     }
 
     /** Invalidates the keys of the old and the new row. Returns false if the message lacks a key column. */
-    private boolean readKeys(ByteBuffer rows, List<Integer> keyIndexes, RowInvalidation invalidation) {
+    private boolean tryInvalidateKeys(ByteBuffer rows, List<Integer> keyIndexes, RowInvalidation invalidation) {
         // The new row omits unchanged TOAST values, so it starts with the values of the old one.
         Map<Integer, @Nullable String> valueByIndex = new HashMap<>();
         while (rows.hasRemaining()) {
@@ -121,8 +122,7 @@ final class PgOutputDecoder {
 
     private void decodeTruncate(ByteBuffer message) {
         int tableCount = message.getInt();
-        // Skip the option flags.
-        message.get();
+        message.get(); // the option flags
         for (int i = 0; i < tableCount; i++) {
             dependenciesByOid
                     .getOrDefault(message.getInt(), List.of())
@@ -131,8 +131,7 @@ final class PgOutputDecoder {
     }
 
     private boolean decodeHeartbeat(ByteBuffer message) {
-        // Skip the flags and the LSN.
-        message.position(message.position() + 1 + Long.BYTES);
+        message.position(message.position() + 1 + Long.BYTES); // the flags and the LSN
         String token = readCString(message).equals(HEARTBEAT_PREFIX) ? readLengthPrefixed(message) : "";
         boolean isHeartbeat = token.matches("[0-9]{1,18}"); // any user may write a message
         if (isHeartbeat) {
@@ -153,7 +152,7 @@ final class PgOutputDecoder {
             length++;
         }
         byte[] bytes = new byte[length];
-        message.get(bytes).get();
+        message.get(bytes).get(); // and the terminating zero
         return new String(bytes, UTF_8);
     }
 }

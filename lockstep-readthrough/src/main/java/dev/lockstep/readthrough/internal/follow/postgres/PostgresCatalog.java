@@ -24,6 +24,7 @@ record PostgresCatalog(PostgresQueries queries) {
      * @param identityPositions the columns of the index that is its replica identity
      * @param hasColumnList in any publication
      * @param hasUnpublishedIdentity whether its identity has a generated column that is not published (PostgreSQL 18 and later)
+     * @param fingerprint changes with any DDL on it, which gives its rows in the catalog a new {@code xmin}
      */
     record Table(
             String oid,
@@ -65,7 +66,7 @@ record PostgresCatalog(PostgresQueries queries) {
         }
     }
 
-    /** Separates names in a parameter. */
+    /** Separates names in a parameter: {@code chr(31)} in the queries. */
     private static final String SEPARATOR = "\u001f";
 
     /** Materialized, so that {@code lower} runs once for each name, and not for each pair. */
@@ -76,6 +77,7 @@ record PostgresCatalog(PostgresQueries queries) {
         select n.nspname, c.relname, c.oid, c.relkind in ('r', 'p', 'f'), p.pattern
         from relations c join patterns p on c.folded like p.folded join pg_namespace n on n.oid = c.relnamespace""";
 
+    /** Columns: 0 table, 1 name, 2 position, 3 type, 4 base type, 5 whether it is generated, 6 its collation if nondeterministic. */
     private static final String COLUMNS_QUERY = """
         select a.attrelid, a.attname, a.attnum, format_type(a.atttypid, null), case b.typtype when 'e' then 'enum' else b.typname end,
           a.attgenerated <> '', (select collname from pg_collation where oid = a.attcollation and not collisdeterministic)
@@ -84,7 +86,10 @@ record PostgresCatalog(PostgresQueries queries) {
           and lower(a.attname::text collate "default") like any (string_to_array(lower(?), chr(31)))
         order by a.attnum""";
 
-    /** Does not use the view {@code pg_publication_tables}, which waits for every table that a migration has locked. */
+    /**
+     * Its columns are the components of {@link Table}. It avoids {@code pg_publication_tables}, which waits for tables that a migration has
+     * locked.
+     */
     private static final String TABLE_TREE_QUERY = """
         with recursive tree(oid, root, depth) as (
           select root, root, 0 from unnest(?::oid[]) root
@@ -138,6 +143,7 @@ record PostgresCatalog(PostgresQueries queries) {
             from pg_type where oid in (table types))
         select md5(string_agg(oid || ' ' || version, ',' order by oid, version)) from versions""";
 
+    /** Parameters: the table, the required columns, the optional ones. Returns the index's name and columns; no row if one may be null. */
     private static final String IDENTITY_INDEX_QUERY = """
         select format('lockstep_%s_%s', attrelid, left(md5(string_agg(attname, ',' order by attnum)), 6)), string_agg(quote_ident(attname), ', ' order by attnum)
         from pg_attribute a where attrelid = ?::oid and (attnum = any (?::int2[])
@@ -164,10 +170,7 @@ record PostgresCatalog(PostgresQueries queries) {
         return queries.connection().getMetaData().getDatabaseMajorVersion() >= 15;
     }
 
-    /**
-     * The tables and views that may have these names, by {@link SqlIdentifier#toLike}. Columns: 0 schema, 1 name, 2 OID, 3 whether it is a
-     * table.
-     */
+    /** Tables and views, by the {@link SqlIdentifier#toLike} of a name. Columns: 0 schema, 1 name, 2 OID, 3 whether it is a table. */
     Map<String, List<Row>> findRelations(List<SqlIdentifier> names) throws SQLException {
         return queries.queryAll(TABLES_QUERY, likePatterns(names)).stream()
                 .collect(Collectors.groupingBy(row -> row.text(4)));

@@ -29,17 +29,17 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.postgresql.PGConnection;
 import org.postgresql.replication.PGReplicationStream;
 import org.postgresql.replication.fluent.logical.ChainedLogicalStreamBuilder;
 
 /**
- * Reads cache invalidations from PostgreSQL 14 or later by logical replication: pgoutput from a temporary slot, for the publication
- * {@code lockstep}. A reader thread decodes the stream into a buffer, which {@code take} drains.
+ * Reads cache invalidations from PostgreSQL 14 or later by logical replication: pgoutput from a temporary slot, for the publication {@code
+ * lockstep}. A reader thread decodes the stream into a buffer, which {@code take} drains.
  *
- * <p>It also commits heartbeats as logical messages. Reading one back shows that all earlier changes have arrived. The gate's query also
- * identifies the server.
+ * <p>A second, ordinary connection reads the catalog, watches the slot, and commits heartbeats as logical messages.
  */
 public final class PostgresLog implements ChangeLog {
 
@@ -82,9 +82,8 @@ public final class PostgresLog implements ChangeLog {
             from pg_prepared_xacts order by 2 desc limit 1""";
 
     private final LogContext context;
-    /** The tables and key columns that each cache depends on. */
     private Map<String, List<Rule>> rulesByCache;
-
+    /** Adds rules for the tables of {@code follow=auto}; null if no cache has that. */
     private final @Nullable TableDiscovery discovery;
 
     private final String slotName;
@@ -116,6 +115,7 @@ public final class PostgresLog implements ChangeLog {
         Login login = context.logins().get();
         SetUpProblems problems = new SetUpProblems();
         checkLogin(login, problems);
+        // The suggested SQL must also suit the caches that have failed before, since a table has only one identity.
         Set<Rule> refusedRules = context.setUpContext().refusedRules();
         ResolvedRules resolved = PostgresTables.read(queries(), context.schemas(), rulesByCache, refusedRules, problems)
                 .rules();
@@ -138,7 +138,7 @@ public final class PostgresLog implements ChangeLog {
         try {
             connect(login, problems);
         } catch (SQLInvalidAuthorizationSpecException refusal) {
-            use(resources.borrow(context.setUpContext()), problems);
+            useAndCheckServer(resources.borrow(context.setUpContext()), problems);
             new PostgresSetUp(queries(), context, problems).addRefusedLogin(login, refusal);
             return;
         }
@@ -152,10 +152,10 @@ public final class PostgresLog implements ChangeLog {
     }
 
     private void connect(Login login, SetUpProblems problems) throws SQLException {
-        use(resources.open(login, QUERY_PROPERTIES), problems);
+        useAndCheckServer(resources.open(login, QUERY_PROPERTIES), problems);
     }
 
-    private void use(Connection connection, SetUpProblems problems) throws SQLException {
+    private void useAndCheckServer(Connection connection, SetUpProblems problems) throws SQLException {
         queries = new PostgresQueries(connection);
         if (queries().connection().getMetaData().getDatabaseMajorVersion() < 14) {
             throw new WrongSetUpException("Unsupported PostgreSQL version "
@@ -210,6 +210,13 @@ public final class PostgresLog implements ChangeLog {
         // Creating a slot blocks on open transactions, and retains WAL meanwhile. The reader thread creates it, so
         // that this thread can enforce the WAL limit.
         LogResources.startReader(() -> readLoop(replication, new PgOutputDecoder(tables.dependenciesByOid(), buffer)));
+        awaitSlot(onWaiting);
+        awaitOlderTransactions();
+        lastBatchNanos = context.nanoClock().getAsLong();
+        return tables.rules();
+    }
+
+    private void awaitSlot(Consumer<String> onWaiting) throws SQLException, InterruptedException {
         long startNanos = context.nanoClock().getAsLong();
         await(() -> streaming || context.nanoClock().getAsLong() - startNanos > REPORT_WAIT_AFTER_NANOS);
         if (!streaming) {
@@ -217,14 +224,14 @@ public final class PostgresLog implements ChangeLog {
                     + " open write transactions to end" + describeOldestWriter());
         }
         await(() -> streaming, SLOT_TIMEOUT_NANOS);
-        // A commit from before the slot is not in the stream, and may still be invisible. Wait until all older
-        // transactions have ended.
+    }
+
+    /** A commit from before the slot is not in the stream, and may still be invisible. */
+    private void awaitOlderTransactions() throws SQLException, InterruptedException {
         String ownXid = queries().queryOne("select pg_current_xact_id()::text").text(0);
         await(() -> queries()
                 .queryOne("select pg_snapshot_xmin(pg_current_snapshot()) > ?::xid8", ownXid)
                 .isTrue(0));
-        lastBatchNanos = context.nanoClock().getAsLong();
-        return tables.rules();
     }
 
     /**
@@ -247,8 +254,7 @@ public final class PostgresLog implements ChangeLog {
 
     private PGReplicationStream openStream(Connection replication) throws SQLException {
         requireWalSender(replication);
-        // These timeouts make the server drop the slot if this process freezes, or dies while the slot is being
-        // created.
+        // So that the server drops the slot if this process freezes, or dies while the slot is being created.
         for (String setting : List.of(
                 "wal_sender_timeout = '10s'",
                 "idle_session_timeout = '10s'",
@@ -293,7 +299,7 @@ public final class PostgresLog implements ChangeLog {
             // An older driver.
         }
         PGReplicationStream stream = builder.start();
-        replication.setNetworkTimeout(Runnable::run, 0); // checkServer() reveals a dead connection
+        replication.setNetworkTimeout(Runnable::run, 0); // checkSlot() reveals a dead connection
         return stream;
     }
 
@@ -302,10 +308,10 @@ public final class PostgresLog implements ChangeLog {
             PGReplicationStream stream = openStream(replication);
             streaming = true;
             for (ByteBuffer message = stream.read(); message != null; message = stream.read()) {
-                // decode() returns true for a heartbeat. Only then is the LSN confirmed, which frees WAL. Each
-                // heartbeat follows a check that the follower is not a synchronous standby, so the confirmation cannot
-                // release a commit that waits for a real standby.
-                if (decoder.decode(message)) {
+                boolean isHeartbeat = decoder.decode(message);
+                // Confirming the LSN frees WAL. From a synchronous standby it would also release waiting commits. So
+                // confirm only heartbeats, each of which follows a check that this follower is no such standby.
+                if (isHeartbeat) {
                     stream.setFlushedLSN(stream.getLastReceiveLSN());
                     stream.forceUpdateStatus();
                 }
@@ -320,7 +326,7 @@ public final class PostgresLog implements ChangeLog {
      * Throws if following harms the server: the follower counts as a standby, or its slot retains too much WAL. Also throws if the slot or
      * its session is gone, since the server's close may never arrive.
      */
-    private void checkServer() throws SQLException {
+    private void checkSlot() throws SQLException {
         SetUpProblems problems = new SetUpProblems();
         checkStandbys(problems);
         problems.throwIfFatal();
@@ -354,13 +360,10 @@ public final class PostgresLog implements ChangeLog {
         return oldest.isEmpty() ? "" : "; the oldest is " + oldest.get(0).text(0);
     }
 
-    /**
-     * Commits a heartbeat, and returns the gate. After DDL it throws {@code LogGapException}, which clears the caches and restarts the
-     * follower.
-     */
+    /** Also checks the slot, and reports a gap if the catalog has changed. */
     @Override
     public GateReply writeHeartbeat(long token) throws SQLException {
-        checkServer();
+        checkSlot();
         if (!readTables().fingerprint().equals(catalogFingerprint)
                 || (discovery != null && discovery.hasChanged(queries()::queryAll))) {
             throw new LogGapException(
@@ -398,10 +401,8 @@ public final class PostgresLog implements ChangeLog {
         String[] snapshot =
                 queries().queryOne("select pg_current_snapshot()::text").text(0).split("[:,]", 0);
         int xmax = (int) Long.parseLong(snapshot[1]); // the log has only the lower 32 bits
-        return transactions.stream().allMatch(id -> id - xmax < 0)
-                && Arrays.stream(snapshot)
-                        .skip(2)
-                        .noneMatch(activeXid -> transactions.contains((int) Long.parseLong(activeXid)));
+        Stream<Integer> activeIds = Arrays.stream(snapshot).skip(2).map(xid -> (int) Long.parseLong(xid));
+        return transactions.stream().allMatch(id -> id - xmax < 0) && activeIds.noneMatch(transactions::contains);
     }
 
     private interface Condition {
@@ -423,10 +424,10 @@ public final class PostgresLog implements ChangeLog {
             if (nowNanos - startNanos > timeoutNanos) {
                 throw transactionTimeoutError();
             }
-            // The commit may be waiting for this very follower.
+            // If this follower has come to count as a standby, the awaited commit is waiting for it.
             if (nowNanos - checkedAtNanos > 10 * MAX_BACKOFF_NANOS) {
                 checkedAtNanos = nowNanos;
-                checkServer();
+                checkSlot();
             }
             LockSupport.parkNanos(backoffNanos);
             if (Thread.interrupted()) {

@@ -26,7 +26,7 @@ enum PostgresPublication {
     private static final String MEMBERS_QUERY =
             "select prrelid from pg_publication_rel r join pg_publication p on p.oid = r.prpubid where pubname = 'lockstep'";
 
-    /** @param publication the result of {@link PostgresCatalog#publication} */
+    /** @param publication no row if it is missing; else one, whose column 0 says whether its options are right */
     static PostgresPublication of(PostgresCatalog catalog, List<Row> publication) throws SQLException {
         if (publication.isEmpty()) {
             return MISSING;
@@ -38,7 +38,7 @@ enum PostgresPublication {
         boolean publishesUpdates = scope.isTrue(0);
         boolean hasFutureTables = scope.isTrue(1);
         if (publishesUpdates) {
-            return WRONG_OPTIONS;
+            return WRONG_OPTIONS; // its tables need an identity already, so the right options do no harm
         }
         List<String> members = catalog.queries().queryAll(MEMBERS_QUERY).stream()
                 .map(row -> row.text(0))
@@ -50,7 +50,10 @@ enum PostgresPublication {
         return isSafe ? WRONG_OPTIONS : TO_REPLACE;
     }
 
-    /** For a partitioned table: whether its future partitions do, which inherit no identity but the primary key. */
+    /**
+     * Whether updates still work once the table is published. For a partitioned one, this asks about its future partitions, which inherit
+     * no identity but the primary key.
+     */
     static boolean takesUpdatesWhenPublished(Table table) {
         boolean hasIdentity = table.isPartitioned()
                 ? table.hasPrimaryKey()

@@ -17,10 +17,16 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Looks up the tables and columns that rules name. It takes three queries for any number of rules, because each heartbeat repeats the
- * lookup while invalidations wait.
+ * Looks up the tables and columns that rules name. A rule's <em>roots</em> are the tables that it names, without their partitions and
+ * children. It takes three queries for any number of rules, because each heartbeat repeats the lookup while invalidations wait.
  */
 final class PostgresRuleTables {
+
+    // The columns of a row of PostgresCatalog.findRelations().
+    private static final int SCHEMA = 0;
+    private static final int NAME = 1;
+    private static final int OID = 2;
+    private static final int IS_TABLE = 3;
 
     private final List<String> schemas;
     private final Map<Rule, Map<String, String>> rootsByRule = new HashMap<>();
@@ -44,7 +50,7 @@ final class PostgresRuleTables {
                 rules.stream().flatMap(rule -> rule.columns().stream()).toList());
     }
 
-    /** The OIDs of the rule's tables, each with the text at the pattern's asterisk. */
+    /** The OIDs of the rule's roots, each with its wildcard. */
     Map<String, String> roots(Rule rule) {
         return rootsByRule.getOrDefault(rule, Map.of());
     }
@@ -70,7 +76,7 @@ final class PostgresRuleTables {
                 .toList();
         return rootsByRule.keySet().stream()
                 .filter(rule -> rootOids.stream().anyMatch(roots(rule)::containsKey))
-                .map(rule -> RuleResolution.findColumns(rule, candidateColumns(table), true))
+                .map(rule -> RuleResolution.findColumns(rule, candidateColumns(table), /* likePostgresql= */ true))
                 .filter(Objects::nonNull)
                 .flatMap(List::stream)
                 .toList();
@@ -84,9 +90,9 @@ final class PostgresRuleTables {
         TablePattern pattern = new TablePattern(rule, schemas);
         Map<String, String> wildcardByOid = new HashMap<>();
         for (Row relation : relations) {
-            String wildcard = pattern.match(relation.text(0), relation.text(1));
-            if (wildcard != null && (relation.isTrue(3) || pattern.includesViews())) {
-                wildcardByOid.put(relation.text(2), wildcard);
+            String wildcard = pattern.match(relation.text(SCHEMA), relation.text(NAME));
+            if (wildcard != null && (relation.isTrue(IS_TABLE) || pattern.includesViews())) {
+                wildcardByOid.put(relation.text(OID), wildcard);
             }
         }
         return wildcardByOid;
@@ -97,22 +103,21 @@ final class PostgresRuleTables {
         if (schema == null) {
             return schemas;
         }
-        Row schemaRow = Row.findByName(tables, 0, schema, true);
-        return schemaRow == null ? List.of() : List.of(schemaRow.text(0));
+        Row schemaRow = Row.findByName(tables, SCHEMA, schema, /* likePostgresql= */ true);
+        return schemaRow == null ? List.of() : List.of(schemaRow.text(SCHEMA));
     }
 
     private @Nullable String findTableOid(Rule rule, List<Row> tables) {
         List<String> searchPath = searchPathOf(rule, tables);
-        // First try the name as PostgreSQL would resolve it in the application's SQL. Only then accept a name in
-        // another case.
+        // Prefer the name as PostgreSQL would resolve it in the application's SQL, and only then one in another case.
         for (SqlIdentifier name : List.of(rule.table().foldedForPostgresql(), rule.table())) {
             for (String schemaName : searchPath) {
                 List<Row> inSchema = tables.stream()
-                        .filter(row -> row.text(0).equals(schemaName))
+                        .filter(row -> row.text(SCHEMA).equals(schemaName))
                         .toList();
-                Row table = Row.findByName(inSchema, 1, name, true);
+                Row table = Row.findByName(inSchema, NAME, name, /* likePostgresql= */ true);
                 if (table != null) {
-                    return table.text(2);
+                    return table.text(OID);
                 }
             }
         }

@@ -11,10 +11,7 @@ import java.sql.SQLException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/**
- * Checks the settings of a PostgreSQL server and the follower's role, and tells the administrator what to change. The steps differ on
- * Amazon RDS.
- */
+/** Checks a PostgreSQL server's settings and the follower's role, and adds to the problems what to change. Amazon RDS needs other steps. */
 record PostgresSetUp(PostgresQueries queries, LogContext context, SetUpProblems problems) {
 
     private static final String TOO_MANY_CONNECTIONS = "53300";
@@ -47,24 +44,27 @@ record PostgresSetUp(PostgresQueries queries, LogContext context, SetUpProblems 
             select setting, source = 'command line',
               '0' in (current_setting('max_replication_slots'), current_setting('max_wal_senders'))
             from pg_settings where name = 'wal_level'""");
-        if (!settings.text(0).equals("logical")) {
-            problems.add("wal_level is " + settings.text(0)
+        String walLevel = settings.text(0);
+        boolean isFromCommandLine = settings.isTrue(1);
+        boolean lacksSlotsOrSenders = settings.isTrue(2);
+        if (!walLevel.equals("logical")) {
+            problems.add("wal_level is " + walLevel
                     + "; expected logical. Changing it requires a restart of PostgreSQL"
-                    + (settings.isTrue(1)
+                    + (isFromCommandLine
                             ? ". The current value comes from the server's command line, so change it there; ALTER"
                                     + " SYSTEM has no effect"
                             : ""));
-            change("wal_level = logical", "rds.logical_replication = 1");
+            suggestSetting("wal_level = logical", "rds.logical_replication = 1");
         }
-        if (settings.isTrue(2)) {
+        if (lacksSlotsOrSenders) {
             problems.add("max_replication_slots or max_wal_senders is 0, but the change log follower needs up to 2"
                     + " replication slots and 2 WAL senders. Raise both settings, and restart PostgreSQL");
-            change("max_replication_slots = 10", "max_replication_slots = 10");
-            change("max_wal_senders = 10", "max_wal_senders = 10");
+            suggestSetting("max_replication_slots = 10", "max_replication_slots = 10");
+            suggestSetting("max_wal_senders = 10", "max_wal_senders = 10");
         }
     }
 
-    private void change(String setting, String onAmazon) throws SQLException {
+    private void suggestSetting(String setting, String onAmazon) throws SQLException {
         Hosting hosting = hosting();
         if (hosting.isAmazon()) {
             problems.addSettings(hosting.settingsHeading, onAmazon);
@@ -82,7 +82,7 @@ record PostgresSetUp(PostgresQueries queries, LogContext context, SetUpProblems 
                 throw e;
             }
             problems.add(context.gateAccessMessage(e));
-            grantGate(role(""));
+            suggestGateGrants(role(""));
         }
     }
 
@@ -90,8 +90,9 @@ record PostgresSetUp(PostgresQueries queries, LogContext context, SetUpProblems 
     void addReplicationFailure(SQLException failure) throws SQLException {
         Role role = role("");
         String state = failure.getSQLState();
-        // Too many connections are transient, as when many pods start at once.
-        if (!TOO_MANY_CONNECTIONS.equals(state) && (role.mayReplicate() || !INSUFFICIENT_PRIVILEGE.equals(state))) {
+        boolean isTransient = TOO_MANY_CONNECTIONS.equals(state); // as when many pods start at once
+        boolean isDueToRole = INSUFFICIENT_PRIVILEGE.equals(state) && !role.mayReplicate();
+        if (!isTransient && !isDueToRole) {
             problems.add(SetUpProblems.describe(failure)
                     + ". Use an address that accepts replication connections, without a pooler: "
                     + SettingNames.URL_HINT);
@@ -123,7 +124,7 @@ record PostgresSetUp(PostgresQueries queries, LogContext context, SetUpProblems 
             problems.add("The user " + name + " is not allowed to read the change log", grantReplicationSql(role));
         }
         if (!role.mayReadGate()) {
-            grantGate(role);
+            suggestGateGrants(role);
         }
     }
 
@@ -169,7 +170,7 @@ record PostgresSetUp(PostgresQueries queries, LogContext context, SetUpProblems 
                 : "alter role " + role.name() + " replication";
     }
 
-    private void grantGate(Role role) {
+    private void suggestGateGrants(Role role) {
         String gate = context.gateSql().table();
         problems.addSql(
                 "grant usage on schema " + gate.substring(0, gate.lastIndexOf('.')) + " to " + role.name(),

@@ -23,8 +23,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The PostgreSQL tables whose changes invalidate caches, resolved from each cache's rules. The rule {@code offer(product_id)} means that a
- * changed row of {@code offer} invalidates the key in its column {@code product_id}. With {@code offer(*)}, any change clears the cache.
+ * The PostgreSQL tables whose changes invalidate caches, resolved from each cache's rules.
  *
  * <p>Changes arrive by logical replication. So each table must be published, and its replica identity must include the key columns, or the
  * stream would lack the old key. Each violation is reported as a problem, with the SQL that fixes it where possible.
@@ -78,14 +77,16 @@ record PostgresTables(
             RuleResolver resolver =
                     new RuleResolver(catalog, tables, schemas, cache.getKey(), publicationState, fingerprint);
             publicationState.report(resolver.result.problems);
-            if (cache.getValue().isEmpty() && publicationState == PostgresPublication.MISSING) {
+            boolean isAutoWithoutList = cache.getValue().isEmpty();
+            if (isAutoWithoutList && publicationState == PostgresPublication.MISSING) {
                 resolver.result.problems.add("follow=auto can only track tables in the publication 'lockstep'. "
                         + SettingNames.TABLES_ADVICE);
             }
             for (Rule rule : cache.getValue()) {
                 resolver.resolve(rule);
             }
-            if (resolver.result.addTo(rules, problems)) {
+            boolean canBeFollowed = resolver.result.addTo(rules, problems);
+            if (canBeFollowed) {
                 resolver.dependenciesByOid.forEach((table, dependencies) -> dependenciesByOid
                         .computeIfAbsent(table, any -> new ArrayList<>())
                         .addAll(dependencies));
@@ -96,7 +97,7 @@ record PostgresTables(
                 dependenciesByOid, rules, fingerprint.toString() + new TreeMap<>(rules.errorsByCache()));
     }
 
-    /** Resolves the rules of one cache. */
+    /** Resolves the rules of one cache into its two results, and appends each of its tables to the fingerprint. */
     private static final class RuleResolver {
         final RuleResolution result;
         final Map<Integer, List<Dependency>> dependenciesByOid = new HashMap<>();
@@ -104,7 +105,7 @@ record PostgresTables(
         private final PostgresRuleTables tables;
         private final List<String> schemas;
 
-        private final Map<String, Boolean> safetyByRootOid = new HashMap<>();
+        private final Map<String, Boolean> mayPublishWholeByOid = new HashMap<>();
         private final PostgresPublication publication;
         private final StringBuilder fingerprint;
 
@@ -138,7 +139,7 @@ record PostgresTables(
             RowNamer namer = result.addRule(rule, keyColumnsByOid.values());
             Map<String, Table> rootsByOid = new HashMap<>();
             for (Table table : tree) {
-                Table root = rootsByOid.computeIfAbsent(table.rootOid(), any -> table);
+                Table root = rootsByOid.computeIfAbsent(table.rootOid(), any -> table); // a root precedes its children
                 List<Column> columns = keyColumnsByOid.getOrDefault(table.oid(), List.of());
                 RowInvalidation invalidation = null;
                 if (!keyColumnsByOid.containsKey(table.oid())) {
@@ -176,6 +177,7 @@ record PostgresTables(
             return keyColumnsByOid;
         }
 
+        /** Reports what keeps the table's changes, or their keys, out of the stream. A partitioned table has no rows of its own. */
         private void checkSetUp(Rule rule, Table table, Table root, List<Column> columns) throws SQLException {
             if (table.isPartitioned()) {
                 if (table.isRoot() && !(table.hasPrimaryKey() && table.identityIndexHas(columns))) {
@@ -202,7 +204,8 @@ record PostgresTables(
                         "needs all rows of " + table.name() + ", but the publication 'lockstep' has a row filter"
                                 + " on that table. Remove the row filter");
             }
-            if (checkIdentity(rule, table, columns, problems) && publication.lacks(table)) {
+            boolean isSafeToPublish = checkIdentity(rule, table, columns, problems);
+            if (isSafeToPublish && publication.lacks(table)) {
                 problems.addUnpublishedTable(rule, mayPublishWhole(rule, root) ? root.name() : "only " + table.name());
             }
         }
@@ -210,14 +213,16 @@ record PostgresTables(
         /** Publishing a partitioned table also publishes all its partitions, including future ones. */
         private boolean mayPublishWhole(Rule rule, Table root) {
             return root.isPartitioned()
-                    && safetyByRootOid.computeIfAbsent(
+                    && mayPublishWholeByOid.computeIfAbsent(
                             root.oid(),
                             oid -> tables.tree(rule).stream()
                                     .filter(table -> table.rootOid().equals(oid))
                                     .allMatch(PostgresPublication::takesUpdatesWhenPublished));
         }
 
-        /** Returns whether the table can be published safely once the suggested SQL has run. */
+        /**
+         * Reports a replica identity that lacks these columns. Returns whether the table can be published once the suggested SQL has run.
+         */
         private boolean checkIdentity(Rule rule, Table table, List<Column> columns, SetUpProblems problems)
                 throws SQLException {
             if ((table.hasFullIdentity() || table.identityIndexHas(columns)) && !table.hasUnpublishedIdentity()) {

@@ -66,6 +66,7 @@ public record KeyFormat(List<SqlIdentifier> variables, List<String> literals, bo
             return splits;
         }
         splits.add(List.of(text.substring(start, end)));
+        // The last value of each split is the rest of the text. Cut that at each occurrence of the next literal.
         for (String separator : literals.subList(1, last)) {
             List<List<String>> longer = new ArrayList<>();
             for (List<String> values : splits) {

@@ -92,7 +92,7 @@ public enum KeyKind {
             digits++;
         }
         if (digits > 0 && digits == text.length() && text.charAt(0) != '0') {
-            return text;
+            return text; // the usual case: digits without a leading zero
         }
         if (!NUMBER.matcher(text).matches()) {
             return null;
@@ -148,7 +148,7 @@ public enum KeyKind {
                 return null;
             } else if (c >= 0xc0 && c <= 0xff && LATIN_1_BASE_LETTERS.charAt(c - 0xc0) != ' ') {
                 folded[i] = LATIN_1_BASE_LETTERS.charAt(c - 0xc0);
-            } else if (c < 0x4e00 || c > 0x9fa5) {
+            } else if (c < 0x4e00 || c > 0x9fa5) { // not a Han character
                 return null;
             }
         }

@@ -43,6 +43,7 @@ public final class RowNamer {
      * @param wildcard the part of the table's name that the rule's pattern has matched
      */
     public @Nullable List<String> namesOfRow(String wildcard, List<@Nullable String> columnValues) {
+        // A reading has one value for each variable. A value with a second spelling, such as a UUID, doubles them.
         List<List<String>> readings = new ArrayList<>(List.of(new ArrayList<>()));
         int column = 0;
         for (KeyKind kind : kinds) {
@@ -66,12 +67,12 @@ public final class RowNamer {
 
     /** The names of the rows that a key can find. Empty if the key does not have the rule's format; null if the rows are unknown. */
     public @Nullable List<String> namesOfKey(String prefix, Object key) {
-
         if (prefixFormat == null && keyFormat.isBareColumn()) {
             String name = kinds.get(0).canonicalize(key);
             if (name != null) {
                 return List.of(name);
             }
+            // A text without a canonical form may still find rows. Any other such key cannot be of this column.
             return kinds.get(0).isText() && !isTuple(key) ? null : List.of();
         }
         List<List<String>> prefixSplits =
@@ -112,6 +113,7 @@ public final class RowNamer {
     public KeyMatch compare(Object key, Function<String, List<List<Object>>> comparisons) {
         List<SqlIdentifier> variables = keyFormat.variables();
         int firstKind = kinds.size() - variables.size();
+        // The key may split in several ways. The best split counts, and each is as good as its worst column.
         KeyMatch best = KeyMatch.CONTRADICTS;
         for (List<?> parts : Objects.requireNonNullElse(split(key), List.<List<?>>of())) {
             KeyMatch worst = KeyMatch.CONFIRMS;

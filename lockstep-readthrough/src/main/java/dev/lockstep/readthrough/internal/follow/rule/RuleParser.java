@@ -6,7 +6,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Parses the comma-separated rules of a followed cache. */
+/**
+ * Parses comma-separated rules of the forms {@code [schema.]table(*)} and {@code [schema.]table([PREFIX |] KEY)}. A key is a list of
+ * columns, {@code shop_id, sku}, or a concatenation, {@code 'sku:' + sku}. A prefix is a concatenation.
+ */
 final class RuleParser {
     private static final String QUOTED = "\"(?:[^\"]|\"\")++\"|`(?:[^`]|``)++`";
     private static final String TABLE = QUOTED + "|[^\\s\"`.,();]++";
@@ -86,6 +89,7 @@ final class RuleParser {
             }
         } while (accept("\\+") != null);
         KeyFormat format = new KeyFormat(List.copyOf(variables), literals, false);
+        // A comma after a bare column begins a tuple.
         while (format.isBareColumn() && accept(",") != null) {
             variables.add(SqlIdentifier.parse(expect(VARIABLE)));
         }

@@ -9,10 +9,13 @@ import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Finds the equalities between columns and constants that hold for every row that passes a condition. */
+/**
+ * Finds the equalities that hold for every row that passes a condition. In {@code a = ? and b in (1, 2) and p.id = o.id}, the first two are
+ * constants and the third is a link. It skips what it does not understand, which only makes a value depend on more rows.
+ */
 final class Equalities {
 
-    /** With these, an AND need not be the outermost operator. In MySQL, {@code ||} is OR. */
+    /** With one of these, a row may pass without satisfying each side of an AND. In MySQL, {@code ||} is OR, and arrives as two tokens. */
     private static final Set<String> WEAKER_THAN_AND = Set.of("or", "xor", "|", "case");
 
     /** More equalities add no precision, and each is copied to many tables. */
@@ -86,7 +89,7 @@ final class Equalities {
         }
         return tokens.size() == 4
                 && tokens.get(0).category() == Category.VALUE
-                && tokens.get(1).is(":");
+                && tokens.get(1).is(":"); // a value, two colons and a type
     }
 
     private static boolean isQualifiedColumn(List<Token> tokens) {
@@ -139,7 +142,7 @@ final class Equalities {
         }
     }
 
-    /** A table may have a quoted column of the same name. */
+    /** Unquoted, these words are no columns, even if the table has one of that name. */
     private static boolean isConstant(Token word) {
         return word.is("true") || word.is("false") || word.is("null");
     }

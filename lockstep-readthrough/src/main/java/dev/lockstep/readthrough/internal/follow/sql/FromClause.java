@@ -13,7 +13,12 @@ import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** Parses the tables of one SELECT, and the conditions that restrict them. Subqueries are left to the {@link SqlScanner}. */
+/**
+ * Parses the tables of one SELECT, and gives each the <em>filters</em> that select its rows: the equalities with constants in ON and WHERE.
+ * A filter that is left out only makes a value depend on more rows. Subqueries are left to the {@link SqlScanner}.
+ *
+ * <p>A token in brackets is one group, so {@code accept("(")} consumes all up to the closing bracket.
+ */
 final class FromClause {
 
     private static final int MAX_SOURCES = 100;
@@ -25,7 +30,7 @@ final class FromClause {
     private static final Set<String> INDEX_HINTS = Set.of("use", "force", "ignore");
     private static final Set<String> LOCK_MODES = Set.of("update", "share", "no", "key");
 
-    /** @param read null for a subquery, a function or a common table expression */
+    /** One item of the FROM list. Its read is null for a subquery, a function or a common table expression. */
     private record Source(String alias, @Nullable TableRead read) {}
 
     /** The rows of {@code to} matter only if their column equals that of a row of {@code from}. */
@@ -109,7 +114,7 @@ final class FromClause {
     }
 
     /**
-     * Returns whether the join is complete.
+     * Reads one join. Returns false if its condition is still to come, so that later conditions cannot be assigned to their tables.
      *
      * @param first the index of the first source that its condition can name
      */
@@ -131,7 +136,7 @@ final class FromClause {
         while (!isEnd(tokens, position) && !isJoin() && !peek().is(",") && !peek().is("on")) {
             position++;
         }
-        // An outer join also returns the rows of its outer side that fail the condition.
+        // An outer join keeps its outer side's rows that fail the condition, so LEFT restricts only the right side.
         if (isInOrder && !words.contains("right") && !words.contains("full")) {
             restrict(
                     tokens.subList(start, position),
@@ -141,6 +146,7 @@ final class FromClause {
         return true;
     }
 
+    /** Reads joins in brackets, a subquery or function, or a table. PostgreSQL's ONLY is refused, since it would pass for a table. */
     private void readSource() throws UnsupportedSqlException {
         if (sources.size() > MAX_SOURCES) {
             throw new UnsupportedSqlException("joins more than " + MAX_SOURCES + " tables");
@@ -199,6 +205,7 @@ final class FromClause {
      * Adds a condition's equalities to the tables' filters. An unqualified column goes to all tables: if two had it, the query would fail.
      *
      * @param visible the sources that the condition can name
+     * @param restricted those of them whose rows matter only if they pass it
      */
     private void restrict(List<Token> condition, List<Source> visible, List<Source> restricted) {
         Equalities equalities = Equalities.of(condition);

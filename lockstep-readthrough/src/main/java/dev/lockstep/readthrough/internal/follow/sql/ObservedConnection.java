@@ -16,7 +16,7 @@ import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/** A JDBC proxy that adds each executed statement, with its parameters, to the logs of some loads. */
+/** A JDBC proxy that adds each executed statement, with its parameters, to the log of a load and to those of any enclosing loads. */
 record ObservedConnection(Connection connection, List<StatementLog> logs) implements InvocationHandler {
 
     /** These pass their argument unchanged. */
@@ -115,7 +115,7 @@ record ObservedConnection(Connection connection, List<StatementLog> logs) implem
                 // With a target type, the driver may convert the value.
                 boolean isExact =
                         EXACT_SETTERS.contains(name) && (arguments.length == 2 || arguments[1] instanceof UUID);
-                parameters.compute(index, (any, old) -> isExact ? copyOf(arguments[1]) : null);
+                parameters.compute(index, (any, old) -> isExact ? copyOf(arguments[1]) : null); // null removes it
             } else if (name.startsWith("execute") || name.equals("addBatch")) {
                 String sql = arguments != null && arguments[0] instanceof String text ? text : preparedSql;
                 if (sql != null) {

@@ -82,15 +82,17 @@ final class SqlLexer {
     private Token readToken(Token previous) throws UnsupportedSqlException {
         char first = peek(0);
         if (first == '\'' || (isMysql && first == '"')) {
-            boolean hasEscapes = isMysql || previous.is("e");
+            boolean hasEscapes = isMysql || previous.is("e"); // PostgreSQL's E'text'
             String text = readQuoted(hasEscapes);
+            // Whether a backslash escapes, and whether MySQL's "text" is a string, depends on the session.
             return first == '"' || text.contains("\\")
                     ? Token.of(Category.OPAQUE, null)
                     : Token.of(Category.VALUE, text);
         }
         if (first == (isMysql ? '`' : '"')) {
-            return Token.of(Category.NAME, readQuoted(false));
+            return Token.of(Category.NAME, readQuoted(/* hasEscapes= */ false));
         }
+        // A JDBC escape, a variable of MySQL, or a dollar quote of PostgreSQL.
         if (first == '{' || first == (isMysql ? '@' : '$')) {
             throw new UnsupportedSqlException("contains the unsupported character " + first);
         }
@@ -122,7 +124,7 @@ final class SqlLexer {
                 if (peek(0) != quote) {
                     return text.toString();
                 }
-                position++;
+                position++; // a doubled quote stands for one
             }
             isEscaped = hasEscapes && next == '\\' && !isEscaped;
             text.append(next);

@@ -88,7 +88,7 @@ public final class SqlScanner {
         }
         for (int i = 0; i < tokens.size(); i++) {
             Token token = tokens.get(i);
-            checkPurity(tokens, i);
+            noteCallsAndImpurity(tokens, i);
             if (token.is("select")) {
                 int end = i + 1;
                 while (end < tokens.size()
@@ -105,7 +105,10 @@ public final class SqlScanner {
         }
     }
 
-    /** PostgreSQL allows keywords as column labels, which could end a SELECT before its FROM. */
+    /**
+     * Whether a set operator stands between this FROM and its SELECT. PostgreSQL allows one as a label, as in {@code select 1 as union from
+     * t}, where the scan would end the SELECT early and miss the table.
+     */
     private static boolean isOrphan(List<Token> tokens, int from) {
         int i = from - 1;
         while (i >= 0
@@ -117,13 +120,16 @@ public final class SqlScanner {
         return at(tokens, i).isAny(SET_OPERATORS);
     }
 
-    /** Adds each name once it is in scope. Returns the index of the main query. */
+    /**
+     * Scans {@code WITH [RECURSIVE] name [(columns)] AS [[NOT] MATERIALIZED] (query), ...}, and adds each name once it is in scope. Returns
+     * the index of the main query.
+     */
     private int scanWithClause(List<Token> tokens, Set<String> commonTables) throws UnsupportedSqlException {
         boolean isRecursive = at(tokens, 1).is("recursive");
-        int i = isRecursive ? 1 : 0;
+        int i = isRecursive ? 1 : 0; // the token before the next name
         do {
             Token name = at(tokens, i + 1);
-            i += at(tokens, i + 2).is("(") ? 3 : 2;
+            i += at(tokens, i + 2).is("(") ? 3 : 2; // past the name and any columns
             boolean hasAs = at(tokens, i++).is("as");
             while (at(tokens, i).is("not") || at(tokens, i).is("materialized")) {
                 i++;
@@ -142,7 +148,8 @@ public final class SqlScanner {
         return i;
     }
 
-    private void checkPurity(List<Token> tokens, int index) {
+    /** Records a name that may call a stored function, and sets the problem if the token makes the result depend on more than tables. */
+    private void noteCallsAndImpurity(List<Token> tokens, int index) {
         Token token = tokens.get(index);
         Token previous = at(tokens, index - 1);
         // A name after AS or after a subquery is an alias with a list of columns.

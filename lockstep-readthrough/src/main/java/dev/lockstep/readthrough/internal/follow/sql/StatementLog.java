@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 /** The statements that one load has run. Thread-safe. */
 public final class StatementLog {
 
-    /** Later statements count without their parameters, so that the repetitions of a loop take no memory. */
+    /** Later statements are kept without their parameters, so that the repetitions of a loop are equal and take no memory. */
     private static final int MAX_WITH_PARAMETERS = 100;
 
     private static final int MAX_STATEMENTS = 1_000;
@@ -69,7 +69,7 @@ public final class StatementLog {
     synchronized void add(Connection connection, String sql, Map<Integer, Object> parameters) {
         Query query = queries.scan(sql);
         if (query.reads().isEmpty() || query.problem() != null) {
-            searchPaths.clear(); // it may change them
+            searchPaths.clear(); // a statement such as SET or USE may change them
         }
         if (executions.size() >= MAX_STATEMENTS) {
             markIncomplete("ran more than " + MAX_STATEMENTS + " different statements, too many for Lockstep to track");

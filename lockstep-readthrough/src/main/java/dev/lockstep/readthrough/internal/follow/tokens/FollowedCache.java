@@ -26,10 +26,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The rules and status of a cache that is invalidated from the database's change log. Thread-safe.
- *
- * <p>A <em>follower</em> reads the log and deletes the keys of changed rows. Each heartbeat that it reads back from the log is a
- * <em>proof</em> that it has missed nothing. Without a proof within the staleness <em>bound</em>, all cached values expire.
+ * The rules, tokens and status of a cache that is invalidated from the database's change log. The tokens depend on the database's catalog,
+ * and are replaced when this process or a follower has read a new one. The {@code on...} methods feed the {@link #status}. Thread-safe.
  *
  * <p>All caches with {@code follow=auto} and equal settings share one instance, whose rules select the tables.
  */
@@ -116,10 +114,7 @@ public final class FollowedCache {
         return isAuto ? "the caches with follow=auto" : "the cache '" + name() + "'";
     }
 
-    /**
-     * The TTL of the generation tokens: Redis keys that each proof extends, and without which cached values are invalid. Slightly less than
-     * the bound.
-     */
+    /** The TTL of the proof tokens, which is slightly less than the bound. */
     public long generationTtlMillis() {
         return keyspace.generationPolicy().ttlMillis();
     }
@@ -139,7 +134,7 @@ public final class FollowedCache {
     /** Takes the catalog of a cache with {@code follow=auto}, and returns its tokens. */
     public TableTokens adopt(FollowedSchema schema) {
         TableTokens current = (TableTokens) tokens;
-        // Plans belong to an instance.
+        // Keep the instance if nothing has changed, since a new one discards the plans.
         if (!current.schema().digest().equals(schema.digest())
                 || !current.schema().server().equals(schema.server())) {
             current = new TableTokens(keyspace, configDigest, schema);
@@ -185,7 +180,7 @@ public final class FollowedCache {
         return !isAuto;
     }
 
-    /** A new attempt has connected, so the last failure is outdated, unless it explains this wait. */
+    /** A new attempt is waiting. Its reason replaces the last failure, unless that names the open transaction that it is waiting for. */
     public synchronized void onWaiting(String reason) {
         if (lastFailure == null || !lastFailure.equals(openTransactionFailure)) {
             lastFailure = reason;
@@ -201,13 +196,11 @@ public final class FollowedCache {
         // For these causes, the detail is only a table name.
         String reason = switch (cause) {
             case TABLE -> "a row changed in " + detail;
-
             case CASCADE -> "a change to " + detail + " may have affected cached rows through a cascading foreign key";
             default -> detail;
         };
         lastClear = cause.label() + " (" + reason + ")";
-        // Clears by a table(*) rule are routine, and are not logged. A missing proof and DDL are always logged, other
-        // causes once.
+        // Clears by a table(*) rule are routine. A missing proof and DDL are always logged, other causes once.
         if (cause != ClearCause.TABLE && (count == 1 || cause == ClearCause.NO_PROOF || cause == ClearCause.DDL)) {
             log.info("Cleared {} to prevent stale reads: {}", subject(), reason);
         }
@@ -241,10 +234,7 @@ public final class FollowedCache {
         redisErrorAtNanos = nanoClock.getAsLong();
     }
 
-    /**
-     * Called when this process loses the follower election. It will not retry soon, so its last failure is cleared if other followers keep
-     * up.
-     */
+    /** This process has lost the election, and will not retry soon. So its last failure is cleared if other followers keep up. */
     public synchronized void onNotElected() {
         lastFailure = isProven ? null : lastFailure;
     }

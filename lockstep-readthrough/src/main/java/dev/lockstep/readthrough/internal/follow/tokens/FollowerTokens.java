@@ -32,8 +32,8 @@ import org.jspecify.annotations.Nullable;
  * <p>For each changed row, a follower deletes the entry under the row's canonical key, a <em>row token</em> and a <em>table token</em>.
  * An entry under another spelling or prefix carries the row token. An entry whose rows are unknown carries the table token.
  *
- * <p>Every entry also carries the <em>proof token</em>, which expires within the staleness bound unless a follower extends it. Its key has
- * a hash of the rules and column kinds, so only a follower that computes the same names extends it.
+ * <p>Every entry also carries the proof token. Its key has a hash of the rules and column kinds, so only a follower that computes the same
+ * names extends it. The <em>root</em> is the keyspace of the cache's default namespace.
  */
 public final class FollowerTokens implements Tokens {
     /** A key that may mean more rows depends on the whole table. */
@@ -84,6 +84,7 @@ public final class FollowerTokens implements Tokens {
                 RedisKey.of(keyPrefix + ":~proof:" + Digest.of(configDigest + kinds)),
                 root.generationPolicy(),
                 Kind.CACHE);
+        // Either all rules name their schema, or one says by a prefix that tenants share the default schema's tables.
         boolean coversTenants = rules.stream().allMatch(rule -> rule.schema() != null)
                 || rules.stream().anyMatch(rule -> rule.prefix() != null && rule.schema() == null);
         unproven = coversTenants
@@ -190,6 +191,7 @@ public final class FollowerTokens implements Tokens {
                 onWholeTable.accept(table);
             }
             for (String rowName : rowNames) {
+                // An entry under the row's own name needs no token, since a follower deletes it directly.
                 if (!isInDefaultNamespace(entry) || !rowName.equals(entry.key.toString())) {
                     ParentToken token = new ParentToken(rowKey(rowName), rowPolicy, Kind.ROW);
                     if (!tokens.contains(token)) {
@@ -215,7 +217,7 @@ public final class FollowerTokens implements Tokens {
         return tokens;
     }
 
-    /** The caller expects these rules to apply, so a misspelt one would otherwise cost hits unnoticed. */
+    /** Warns of each rule that should apply but names no row of this key. A misspelt rule would otherwise cost hits unnoticed. */
     private void warnOfUnnamedKey(Table table, String prefix, Predicate<KeyRule> applies) {
         for (KeyRule rule : table.rules) {
             if (applies.test(rule)) {

@@ -35,10 +35,11 @@ public final class TableTokens implements Tokens {
     private final String keyPrefix;
     private final ParentToken proof;
     private final RedisKey statusKey;
+    /** Nobody extends it, so a value that carries it expires within the bound. */
     private final ParentToken unproven;
+    /** As {@link #unproven}, and any change of a followed table deletes it. */
     private final ParentToken anyTable;
-
-    /** By {@link Dependency}, and for columns. Row tokens are not kept. */
+    /** By the {@link Dependency} name of a table or a column. Row tokens are too many to keep. */
     private final Map<String, ParentToken> tokensByName = new HashMap<>();
 
     private final Map<String, String> namesByRule = new HashMap<>();
@@ -109,7 +110,7 @@ public final class TableTokens implements Tokens {
             if (token == null) {
                 return null;
             }
-            if (!token.key().key().equals(previous.key().key())) {
+            if (!token.key().key().equals(previous.key().key())) { // adjacent rows share their column's token
                 tokens.add(token);
             }
             if (column != null) {
