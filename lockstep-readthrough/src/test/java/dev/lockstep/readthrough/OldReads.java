@@ -367,7 +367,7 @@ public abstract class OldReads {
         TestDatabase.runAt(
                 url,
                 "update lockstep_gate set version = version + 1, state = concat('0:renewed', substring(state, 3, position(' ' in state) - 3),"
-                        + " substring(state, position(' near9998' in state)))");
+                        + " substring(state, position(' near9001' in state)))");
         assertThat(renews.await(1, TimeUnit.MINUTES)).isTrue();
         long hits = reader.cache().stats().nearHits();
         for (int i = 0; i < 100 && reader.cache().stats().nearHits() == hits; i++) {

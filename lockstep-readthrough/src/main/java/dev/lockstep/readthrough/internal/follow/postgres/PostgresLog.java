@@ -438,7 +438,7 @@ public final class PostgresLog implements ChangeLog {
 
     private static SQLException transactionTimeoutError() {
         return new OpenTransactionException(
-                "The change log follower has waited 30 s for a write transaction that is still open or"
+                "The change log follower has waited at least 30 s for a write transaction that is still open or"
                         + " waiting for a standby. Find the transaction in pg_stat_activity or pg_prepared_xacts,"
                         + " and end it or check the standby");
     }
