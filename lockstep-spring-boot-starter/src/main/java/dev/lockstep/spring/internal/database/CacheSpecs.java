@@ -49,7 +49,7 @@ final class CacheSpecs {
         CacheSpec<Object> spec = CacheSpec.of(springFormat)
                 .agreement(level == Level.SOON_EQUAL ? Agreement.SOON_EQUAL : Agreement.NEVER_OLDER)
                 .expiry(expiry)
-                .absence(!isSingleCache || springFormat.isAllowNullValues() ? nullTtl : Duration.ZERO);
+                .absence(!isSingleCache || springFormat.isAllowNullValues() ? nullTtl : Duration.ZERO); // TTL of nulls
         spec = withTime(spec, spec::staleIfError, group.staleIfError(), group.propertyPrefix() + ".stale-if-error");
         spec = withTime(
                 spec, spec::waitForOthers, group.settings.waitForOthers(), group.propertyPrefix() + ".wait-for-others");
@@ -59,7 +59,8 @@ final class CacheSpecs {
                         Bindable.mapOf(String.class, Near.class),
                         new ForeignVariableBindHandler(BindHandler.DEFAULT))
                 .orElse(Map.of());
-        String match = new CacheNames(nearCaches.keySet()).matchPattern(group.pattern, !isAutoConfigured);
+        boolean ignoreOptions = !isAutoConfigured; // custom managers may strip options, as in user#30m
+        String match = new CacheNames(nearCaches.keySet()).matchPattern(group.pattern, ignoreOptions);
         Near near = match == null ? null : nearCaches.get(match);
         // At the level prepare, this cache serves no reads.
         return near == null || level == Level.PREPARE ? spec : near.applyTo(spec, level);

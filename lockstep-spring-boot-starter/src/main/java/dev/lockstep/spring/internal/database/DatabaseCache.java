@@ -39,18 +39,19 @@ import org.springframework.util.function.SingletonSupplier;
  * A Spring {@code Cache} that is kept consistent with a database. It adapts Spring's separate get, put and evict calls to a
  * {@code ReadThrough}, the underlying cache in Redis.
  *
- * <p>A miss claims the key, and starts a {@code PendingLoad}, which observes the thread's JDBC connections. The following put stores the
- * value only if it is committed data from the database's primary, and no writer has changed the key meanwhile. Any other put, such as a
- * {@code @CachePut}, becomes an eviction in the current transaction, so other callers never see uncommitted values. The thread-local {@code
- * CachedCall} of the annotated method links a put to its miss; it is "read-only" unless the method has {@code @CachePut}.
+ * <p>A miss claims the key, and starts a {@link PendingLoad}. The following put stores the value only if it is committed data from the
+ * database's primary, and no writer has changed the key meanwhile. Any other put, such as a {@code @CachePut}, becomes an eviction, so that
+ * other callers never see uncommitted values. The thread's {@link CachedCall} links a put to its miss.
  */
 public final class DatabaseCache implements Cache {
 
-    /** Whether {@code sync = true} applies, and how long a caller then waits for another load. */
+    /** How long a miss waits for another caller's load of the same key. */
     private enum SyncMode {
+        /** Without {@code sync = true}: at most as long as the cache has learnt to be worthwhile. */
         NONE,
+        /** With {@code sync = true}: until that load ends, unless {@code wait-for-others} is set. */
         BLOCKING,
-        /** The caller must not wait long: it may be an event loop, or the running load may be waiting for it. */
+        /** With {@code sync = true}, but briefly: the caller may be an event loop, or that load may be waiting for it. */
         BRIEF
     }
 
@@ -59,10 +60,9 @@ public final class DatabaseCache implements Cache {
     public final CacheGroup group;
 
     private final String name;
-    /** Maps Spring's keys to those of the {@code ReadThrough}. Each key prefix, which may depend on the tenant, becomes a namespace. */
     private final Supplier<KeyResolver> keyResolver;
 
-    /** The call paths of this process's blocking {@code sync = true} loads, by namespace and key. */
+    /** The stack that started each running {@code sync = true} load of this process, by namespace and key. */
     private final Map<List<Object>, CallPath> synchronizedLoads = new ConcurrentHashMap<>();
 
     public DatabaseCache(CacheGroup group, CacheDefinition definition) {
@@ -109,7 +109,7 @@ public final class DatabaseCache implements Cache {
         return new LoadTarget(group, name, resolver());
     }
 
-    /** Null unless another key of this database is being loaded. */
+    /** Null unless this thread is loading another key. Redis may hold a value that is too old for that load, so this entry stands in. */
     private @Nullable NestedEntry nestedEntry(ResolvedKey key) {
         return NestedCalls.isNested() && group.opener.getOrNull() != null ? NestedEntry.of(target(), key) : null;
     }
@@ -125,7 +125,8 @@ public final class DatabaseCache implements Cache {
             return null;
         }
         NestedEntry nested = nestedEntry(key);
-        if (nested != null || isChangedInTransaction(key) || group.retrier.isPending(key)) {
+        boolean mayBeStaleInRedis = nested != null || isChangedInTransaction(key) || group.retrier.isPending(key);
+        if (mayBeStaleInRedis) {
             if (call != null) {
                 call.expectPut();
             }
@@ -143,7 +144,7 @@ public final class DatabaseCache implements Cache {
             return found;
         }
         if (resolver().springFormat().isWriterOpaque()) {
-            if (group.shouldLog("writer")) {
+            if (group.tryMarkLogged("writer")) {
                 log.warn(
                         "Bypassing the cache '{}' for this call: its custom RedisCacheWriter does not read the entry"
                                 + " with a plain GET, which Lockstep requires. If the writer only adds key prefixes"
@@ -158,15 +159,15 @@ public final class DatabaseCache implements Cache {
 
     private @Nullable ValueWrapper findInRedis(
             CacheOpener.OpenCache opened, ResolvedKey key, @Nullable CachedCall call, SyncMode sync) {
+        ValueSource source = opened.source();
         ReadThrough<Object, Object> readThrough = call == null
-                ? resolver().view(opened.readThrough(), key, null, null)
-                : resolver().view(opened.readThrough(), key, call.method(), call.arguments());
+                ? resolver().viewForRead(opened.readThrough(), key, /* caller= */ null, /* arguments= */ null)
+                : resolver().viewForRead(opened.readThrough(), key, call.method(), call.arguments());
         Object structuredKey = key.structured();
 
-        // peek() reads without claiming the key (reserving the right to fill it). Use it if no cacheable put can
-        // follow, or if this thread is already loading the key.
-        boolean mayLoad = call == null ? group.fillsOnPut() && !opened.source().holdsConnection() : call.isReadOnly();
-        if (!mayLoad || CachedCall.isLoading(group, key)) {
+        // peek() does not claim the key. Use it if no put will store a value, or if this thread is loading the key.
+        boolean mayStore = call == null ? group.fillsOnPut() && !source.holdsConnection() : call.putsLoadedValues();
+        if (!mayStore || CachedCall.isLoading(group, key)) {
             Lookup<Object> peeked = readThrough.peek(structuredKey);
             if (!peeked.isFound() && call == null) {
                 readThrough.recordUncachedLoad();
@@ -174,15 +175,14 @@ public final class DatabaseCache implements Cache {
             return toValueWrapper(peeked);
         }
         ManualLoad.abandon(group, key); // an earlier Cache.get of this key, whose put has not come
-        // REQUIRES_NEW gives a fresh snapshot and JPA context only if it suspends a transaction of this database.
-        boolean requiresNew =
-                call != null && call.requiresNewTransaction() && opened.source().boundConnection() != null;
-        boolean readsLatest = requiresNew || opened.source().readsLatestCommitted();
-        Lookup<Object> lookup = readsLatest
-                ? lookUp(readThrough, opened.source(), structuredKey, sync)
-                : readThrough.peek(structuredKey);
-        // A transaction that has run no statement has no old snapshot yet, so the key can be claimed after all.
-        if (!readsLatest && !lookup.isFound() && opened.source().isInIdleTransaction()) {
+
+        // Claim the key only if the load will read the latest commits, and not an old snapshot. REQUIRES_NEW ensures
+        // that if it suspends a transaction of this database. So does an idle transaction, which has no snapshot yet.
+        boolean requiresNew = call != null && call.requiresNewTransaction() && source.boundConnection() != null;
+        boolean readsLatest = requiresNew || source.readsLatestCommitted();
+        Lookup<Object> lookup =
+                readsLatest ? lookUpOrClaim(readThrough, source, structuredKey, sync) : readThrough.peek(structuredKey);
+        if (!readsLatest && !lookup.isFound() && source.isInIdleTransaction()) {
             readsLatest = true;
             lookup = readThrough.lookUpWithoutWaiting(structuredKey);
         }
@@ -190,31 +190,32 @@ public final class DatabaseCache implements Cache {
             return toValueWrapper(lookup);
         }
         if (readsLatest) {
-            FirstLevelCaches.clearMyBatis();
+            FirstLevelCaches.clearMyBatis(); // its session might answer the load with old rows
         } else {
             readThrough.recordUncachedLoad();
         }
-        PendingLoad load = new PendingLoad(target(), key, lookup, opened.source(), call, requiresNew);
-        // Release the claim if the transaction may see old or uncommitted data.
-        if (!readsLatest || (lookup.mayFill() && !load.checkTransaction())) {
+        beginLoad(new PendingLoad(target(), key, lookup, source, call, requiresNew), call, readsLatest);
+        return null;
+    }
+
+    /** Keeps the load where its put will find it. Releases its claim at once if the transaction may see old or uncommitted data. */
+    private void beginLoad(PendingLoad load, @Nullable CachedCall call, boolean readsLatest) {
+        if (!readsLatest || (load.hasClaim() && !load.checkTransaction())) {
             group.unstoredLoads.record(name, call == null ? null : call.method(), UnstoredLoads.Reason.TRANSACTION);
-            load.abandon(); // now, so that nobody waits for it
+            load.abandon();
         }
-        // Keep the load until its put. A never-older cache does so even without a claim, to verify that the primary
-        // answers.
         if (call == null) {
             if (readsLatest) {
                 ManualLoad.begin(load);
             }
-        } else if (lookup.mayFill() || group.isNeverOlder()) {
-            call.add(load);
+        } else if (load.hasClaim() || group.isNeverOlder()) {
+            call.add(load); // even without a claim, a never-older cache verifies that the primary answers
         } else {
-            call.runAtEnd(lookup::close); // closing records the load's duration
+            call.runAtEnd(load::releaseClaim); // there is none, but this records the load's duration
         }
-        return null;
     }
 
-    private Lookup<Object> lookUp(
+    private Lookup<Object> lookUpOrClaim(
             ReadThrough<Object, Object> readThrough, ValueSource source, Object key, SyncMode sync) {
         // Do not wait for a load that may need this thread's connection, or whose manual put may never come.
         if (source.holdsConnection() || (group.fillsOnPut() && sync == SyncMode.NONE)) {
@@ -253,6 +254,7 @@ public final class DatabaseCache implements Cache {
         CallPath path = null;
         try {
             CallPath running = synchronizedLoads.isEmpty() ? null : synchronizedLoads.get(entry);
+            // Callers in a stampede have equal stacks. One with another stack may be a call that the load has caused.
             boolean mayBeNested = running != null && running.id() != new CallPath().id();
             ValueWrapper found = find(resolved, call, mayBeNested ? SyncMode.BRIEF : SyncMode.BLOCKING);
             if (found != null) {
@@ -261,7 +263,7 @@ public final class DatabaseCache implements Cache {
             path = new CallPath();
             synchronizedLoads.putIfAbsent(entry, path);
             T value = ValueLoaders.call(key, () -> CachedCall.runWithRetries(loader::call));
-            completeLoad(call, resolved, value, true);
+            completeLoad(call, resolved, value, /* synchronizedLoad= */ true);
             return value;
         } finally {
             if (path != null) {
@@ -316,13 +318,13 @@ public final class DatabaseCache implements Cache {
     @Override
     public void put(Object key, @Nullable Object value) {
         CachedCall call = CachedCall.current();
-        if (call != null && call.isReadOnly()) {
+        if (call != null && call.putsLoadedValues()) {
             ResolvedKey resolved = resolver().resolve(key);
             Cache ordinary = ordinaryCacheFor(resolved);
             if (ordinary != null) {
                 ordinary.put(key, value);
             }
-            completeLoad(call, resolved, value, false);
+            completeLoad(call, resolved, value, /* synchronizedLoad= */ false);
         } else if (call != null) {
             warnIfUsedAsStore(call);
             evict(key);
@@ -331,12 +333,12 @@ public final class DatabaseCache implements Cache {
         }
     }
 
-    /** A pattern may cover a cache that is the only store of its values. */
+    /** A pattern may by accident cover a cache that is the only store of its values, which a {@code @CachePut} would then lose. */
     private void warnIfUsedAsStore(CachedCall call) {
         if (CacheNames.hasWildcard(group.pattern)
                 && !call.hasRequestedConnection()
                 && !TransactionSynchronizationManager.isActualTransactionActive()
-                && group.shouldLog("store " + call.method())) {
+                && group.tryMarkLogged("store " + call.method())) {
             log.warn(
                     "A @CachePut value was not stored in the cache '{}', because the method ran no database query,"
                             + " and caches configured by {} store only query results. If this cache holds other data, set"
@@ -359,8 +361,8 @@ public final class DatabaseCache implements Cache {
     /** Looks the key up without claiming it, since the value was computed before this call and may be stale. */
     @Override
     public @Nullable ValueWrapper putIfAbsent(Object key, @Nullable Object value) {
-        // A call that is not read-only keeps get() from starting a load.
-        CachedCall withoutLoad = CachedCall.begin(null, new Object[0], /* readOnly= */ false, false);
+        CachedCall withoutLoad = CachedCall.begin(
+                /* method= */ null, new Object[0], /* putsLoadedValues= */ false, /* requiresNew= */ false);
         ValueWrapper found;
         try {
             found = get(key);
@@ -388,12 +390,13 @@ public final class DatabaseCache implements Cache {
     }
 
     @Override
-    public void evict(Object key) {
-        Evictor.request(resolver().eviction(key), key);
+    public void evict(@Nullable Object key) {
+        // Spring's contract allows no null key. If one comes anyway, clearing is safe.
+        Evictor.request(key == null ? resolver().evictionOfAllKeys() : resolver().evictionOf(key), key);
     }
 
     @Override
     public void clear() {
-        Evictor.request(resolver().eviction(null), null);
+        Evictor.request(resolver().evictionOfAllKeys(), /* key= */ null);
     }
 }

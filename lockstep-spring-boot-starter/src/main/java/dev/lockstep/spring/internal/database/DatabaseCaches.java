@@ -73,7 +73,9 @@ public final class DatabaseCaches
 
     private final Map<String, CacheGroup> groups = new LinkedHashMap<>();
     private final Set<String> exclusions = new HashSet<>();
+    /** The patterns that no cache annotation uses, and those that no {@code @Cacheable} uses. Both suggest a misspelt name. */
     private volatile Set<String> patternsWithoutAnnotation = Set.of();
+
     private volatile Set<String> patternsWithoutCacheable = Set.of();
 
     public DatabaseCaches(
@@ -97,6 +99,7 @@ public final class DatabaseCaches
         });
     }
 
+    /** Null unless the cache follows the change log by rules that name key columns, such as {@code product(id)}. */
     private @Nullable FollowedMethods followedMethods(String pattern, Named settings) {
         List<FollowRule> rules;
         try {
@@ -134,37 +137,31 @@ public final class DatabaseCaches
     public Map<String, String> caches() {
         Map<String, String> caches = new LinkedHashMap<>();
         activeGroups().forEach(group -> {
-            String pattern = group.pattern;
-            Named settings = group.settings;
-            String source = sources.dataSourceNameOf(group);
-            Duration staleIfError = group.staleIfError();
-            caches.put(
-                    pattern,
-                    group.levelName()
-                            + (source == null ? "" : " on " + source)
-                            + (settings.follow().isEmpty() || settings.database() == Level.PREPARE
-                                    ? ""
-                                    : ", follows " + String.join(", ", settings.follow()))
-                            + (settings.isRollingOut() ? ", rollout" : "")
-                            + (group.fillsOnPut() ? ", fill-on-put" : "")
-                            + (settings.strict() ? ", strict" : "")
-                            + (staleIfError == null ? "" : ", stale-if-error " + staleIfError.toSeconds() + " s")
-                            + describeMatches(pattern)
-                            + (patternsWithoutCacheable.contains(pattern) ? " (not used by any @Cacheable)" : ""));
+            caches.put(group.pattern, describe(group));
             if (group.followedMethods != null) {
-                group.followedMethods.describe().forEach((method, text) -> caches.put(pattern + " in " + method, text));
+                Map<String, String> methods = group.followedMethods.describe();
+                methods.forEach((method, text) -> caches.put(group.pattern + " in " + method, text));
             }
         });
         return caches;
     }
 
-    /** The annotated names that a pattern with a wildcard covers. */
-    private String describeMatches(String pattern) {
-        if (!CacheNames.hasWildcard(pattern)) {
-            return "";
-        }
-        List<String> matches = annotatedNames(pattern);
-        return matches.isEmpty() ? "" : ", covers " + matches;
+    /** The group's line in the configuration report, such as {@code never-older on dataSource, follows auto}. */
+    private String describe(CacheGroup group) {
+        Named settings = group.settings;
+        String source = sources.dataSourceNameOf(group);
+        Duration staleIfError = group.staleIfError();
+        boolean follows = !settings.follow().isEmpty() && settings.database() != Level.PREPARE;
+        List<String> covered = CacheNames.hasWildcard(group.pattern) ? annotatedNames(group.pattern) : List.of();
+        return group.levelName()
+                + (source == null ? "" : " on " + source)
+                + (follows ? ", follows " + String.join(", ", settings.follow()) : "")
+                + (settings.isRollingOut() ? ", rollout" : "")
+                + (group.fillsOnPut() ? ", fill-on-put" : "")
+                + (settings.strict() ? ", strict" : "")
+                + (staleIfError == null ? "" : ", stale-if-error " + staleIfError.toSeconds() + " s")
+                + (covered.isEmpty() ? "" : ", covers " + covered)
+                + (patternsWithoutCacheable.contains(group.pattern) ? " (not used by any @Cacheable)" : "");
     }
 
     private List<String> annotatedNames(String pattern) {
@@ -272,7 +269,7 @@ public final class DatabaseCaches
             }
             return new CacheOpener.OpenCache(readThrough, source);
         } catch (DatabaseException e) {
-            // The name of the underlying cache has the key prefix, and means nothing for a pattern.
+            // The message names the ReadThrough, whose name comes from a key prefix. Users know only the pattern.
             String message = String.valueOf(e.getMessage())
                     .replace("The cache '" + resolver.cacheName() + "' ", "The cache '" + group.pattern + "' ");
             throw new IllegalStateException(
@@ -296,7 +293,7 @@ public final class DatabaseCaches
             try {
                 source.createTables();
             } catch (DataAccessResourceFailureException unreachable) {
-                throw unreachable;
+                throw unreachable; // no refusal, so opening is tried again later
             } catch (DataAccessException refusal) {
                 throw new IllegalStateException(
                         "lockstep.database.create-tables=true, but the database rejected the table creation ("
@@ -310,8 +307,8 @@ public final class DatabaseCaches
     }
 
     /**
-     * At the migration level prepare, clears the entries that never-older processes cached earlier. They may have missed evictions since,
-     * and must be gone when such processes return. Does not wait, since Redis may be unreachable.
+     * Clears what processes at the level never-older may have cached before a return to the level prepare. Those entries may have missed
+     * evictions, and would be read again after the next switch to never-older. Runs in the background, since Redis may be unreachable.
      */
     private static void clearLeftoverEntries(
             String name, ReadThrough<Object, Object> readThrough, KeyResolver resolver) {
@@ -351,6 +348,11 @@ public final class DatabaseCaches
         if (!deletions.isEmpty()) {
             managers.setKeyCommandListener(deletions);
         }
+        matchAnnotations();
+    }
+
+    /** Tells each group about the annotated methods that use it, and warns of groups that no annotation uses. */
+    private void matchAnnotations() {
         Map<String, List<CacheOperation>> operations = AnnotatedNames.findDeclaredOperations(beans);
         Set<String> annotated = operations.keySet();
         patternsWithoutAnnotation = patternsWithout(annotated);
@@ -375,7 +377,7 @@ public final class DatabaseCaches
         }
     }
 
-    /** The application's own Redis cache manager works whatever {@code spring.cache.type} says. */
+    /** Whether {@code spring.cache.type=none} has turned caching off. It has not if the application has its own Redis cache manager. */
     private boolean isOff() {
         return StartupFailures.isCachingOff(environment) && managers.inactiveReason() != null;
     }
@@ -398,35 +400,22 @@ public final class DatabaseCaches
         List<IllegalStateException> failures = new ArrayList<>();
         for (CacheGroup group : activeGroups()) {
             try {
-                if (tryOpen(group)) {
-                    opened.add(group);
-                }
+                group.opener.get();
+                opened.add(group);
+            } catch (DataAccessResourceFailureException e) {
+                String reason = String.valueOf(e.getMessage()).replaceFirst("\\.$", "");
+                log.warn("{}. Retrying on the next call", reason);
             } catch (IllegalStateException e) {
                 failures.add(e);
             }
         }
         if (!failures.isEmpty()) {
-            throw StartupFailures.of(mergeMessages(failures), failures.get(0).getCause());
+            List<String> messages =
+                    failures.stream().map(e -> String.valueOf(e.getMessage())).toList();
+            Throwable cause = failures.getFirst().getCause();
+            throw StartupFailures.of(FailureMessages.merge(messages), cause);
         }
         return opened;
-    }
-
-    private static String mergeMessages(List<IllegalStateException> failures) {
-        return FailureMessages.merge(failures.stream()
-                .map(failure -> String.valueOf(failure.getMessage()))
-                .toList());
-    }
-
-    private static boolean tryOpen(CacheGroup group) {
-        try {
-            group.opener.get();
-            return true;
-        } catch (DataAccessResourceFailureException e) {
-            log.warn(
-                    "{}. Retrying on the next call",
-                    String.valueOf(e.getMessage()).replaceFirst("\\.$", ""));
-            return false;
-        }
     }
 
     @Override

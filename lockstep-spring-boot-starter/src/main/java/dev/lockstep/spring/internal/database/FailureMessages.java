@@ -27,7 +27,7 @@ final class FailureMessages {
         Map<String, Map<String, String>> blocks = new LinkedHashMap<>();
         for (String message : messages) {
             List<String> lines = message.lines().toList();
-            Map<String, String> block = null;
+            Map<String, String> block = null; // the lines under the last heading, by keyOf()
             for (int i = 0; i < lines.size(); i++) {
                 String line = lines.get(i);
                 if (block != null && line.startsWith(INDENT)) {
@@ -50,8 +50,8 @@ final class FailureMessages {
     }
 
     /**
-     * A table has one replica identity. A later cache's index also has the columns of the earlier caches, so its statements take the place
-     * of theirs, which is before the table is published.
+     * A line replaces an earlier one with the same key. A PostgreSQL table has only one replica identity, and the index that a later cache
+     * asks for includes the columns of earlier caches. So its two statements replace theirs, in place: before the table is published.
      */
     private static String keyOf(String line) {
         Matcher index = IDENTITY_INDEX.matcher(line);

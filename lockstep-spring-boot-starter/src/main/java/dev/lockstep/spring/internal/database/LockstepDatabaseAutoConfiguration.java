@@ -85,7 +85,7 @@ public class LockstepDatabaseAutoConfiguration {
         }
     }
 
-    /** Proxies DataSources, so that the caches can verify which database server answered a cached method. */
+    /** Proxies DataSources, also for beans that are created early, so that caches can verify which server answered a cached method. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(name = {READ_THROUGH_CLASS, "org.springframework.jdbc.core.JdbcTemplate"})
     static class Watching {
@@ -103,7 +103,7 @@ public class LockstepDatabaseAutoConfiguration {
         }
     }
 
-    /** The database caches, and the hooks that they need. */
+    /** The database caches and their hooks. Each "early" bean applies a post-processor to beans created before its registration. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(name = READ_THROUGH_CLASS)
     static class Caches {

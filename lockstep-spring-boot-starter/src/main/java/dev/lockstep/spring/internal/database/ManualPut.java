@@ -1,6 +1,7 @@
 package dev.lockstep.spring.internal.database;
 
 import dev.lockstep.readthrough.Lookup;
+import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.spring.internal.cache.common.CacheNames;
 import dev.lockstep.spring.internal.database.group.CacheGroup;
 import dev.lockstep.spring.internal.database.group.KeyResolver;
@@ -13,7 +14,7 @@ import org.slf4j.LoggerFactory;
 import org.springframework.cache.Cache;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/** A {@code Cache.put} of the application, which stores its value only if it completes a {@link ManualLoad}. */
+/** A direct {@code Cache.put}. With {@code fill-on-put}, it may store a value that the thread has loaded since its miss in {@code get}. */
 record ManualPut(CacheGroup group, KeyResolver resolver, Cache cache) {
 
     private static final Logger log = LoggerFactory.getLogger(ManualPut.class);
@@ -21,7 +22,7 @@ record ManualPut(CacheGroup group, KeyResolver resolver, Cache cache) {
     /** Returns false if the put must be treated as an eviction. */
     boolean tryFill(Object key, @Nullable Object value) {
         if (!group.fillsOnPut()) {
-            if (group.shouldLog("put")) {
+            if (group.tryMarkLogged("put")) {
                 log.warn(
                         "Cache.put on the cache '{}' evicts the key instead of storing the value. This keeps the cache"
                                 + " consistent with the database. If your code uses put to fill the cache after a miss, set"
@@ -35,8 +36,7 @@ record ManualPut(CacheGroup group, KeyResolver resolver, Cache cache) {
         }
         // A put in a transaction is never stored: the database update may still follow, as it does with JPA.
         boolean inTransaction = TransactionSynchronizationManager.isActualTransactionActive();
-        // Non-null only during a migration, while Spring's ordinary cache still serves reads.
-        Cache ordinary = resolver.ordinaryCache();
+        Cache ordinary = resolver.ordinaryCache(); // non-null at the level prepare, where it still serves reads
         if (ordinary != null && !inTransaction) {
             cache.evict(key);
             ordinary.put(key, value);
@@ -45,8 +45,8 @@ record ManualPut(CacheGroup group, KeyResolver resolver, Cache cache) {
         ResolvedKey resolved = resolver.resolve(key);
         PendingLoad load = ManualLoad.take(group, resolved);
         try {
-            if (load == null || inTransaction || group.source().holdsConnection() || !load.mayFillOnPut()) {
-                if (group.shouldLog("put")) {
+            if (load == null || inTransaction || group.source().holdsConnection() || !load.verifyForPut()) {
+                if (group.tryMarkLogged("put")) {
                     log.info(
                             "Cache.put on the cache '{}' evicted the key instead of storing the value. A value is stored"
                                     + " only if the same thread has just had a cache miss and queried the database, outside a"
@@ -57,12 +57,12 @@ record ManualPut(CacheGroup group, KeyResolver resolver, Cache cache) {
                 return false;
             }
             if (load.hasClaim()) {
-                load.complete(value, false);
+                load.complete(value, /* synchronizedLoad= */ false);
                 return true;
             }
         } finally {
             if (load != null) {
-                load.abandon();
+                load.abandon(); // releases the claim unless the value was stored
             }
         }
         return isAbsentOrEqual(resolved, value);
@@ -73,8 +73,9 @@ record ManualPut(CacheGroup group, KeyResolver resolver, Cache cache) {
      * put need not evict. Always evicting would keep a key with many concurrent readers from ever staying cached.
      */
     private boolean isAbsentOrEqual(ResolvedKey key, @Nullable Object value) {
-        try (Lookup<Object> lookup =
-                resolver.view(group.readThrough(), key, null, null).lookUp(key.structured())) {
+        ReadThrough<Object, Object> view =
+                resolver.viewForRead(group.readThrough(), key, /* caller= */ null, /* arguments= */ null);
+        try (Lookup<Object> lookup = view.lookUp(key.structured())) {
             return lookup.isFound() ? resolver.springFormat().hasSameEncoding(lookup.value(), value) : lookup.mayFill();
         }
     }

@@ -15,7 +15,8 @@
  * </ol>
  *
  * <p>{@code @CacheEvict} and {@code @CachePut} add their keys to {@code TransactionChanges}, which {@code CommitHook} invalidates just
- * before the commit. At the level <em>prepare</em>, a migration step, the ordinary cache still serves reads, and evictions go to both.
+ * before the commit. <em>Plain</em> entries, such as {@code prices::17}, are those of Spring's ordinary cache of the same name. During a
+ * migration, evictions remove them too: at the level <em>prepare</em>, where they still serve reads, and then with the setting rollout.
  */
 @NullMarked
 package dev.lockstep.spring.internal.database;

@@ -57,11 +57,12 @@ import org.springframework.util.function.SingletonSupplier;
  *
  * <p>Spring usually runs the transaction inside the cache's interceptor, so that a hit needs no connection. That suits {@code @Cacheable},
  * but {@code @CacheEvict} and {@code @CachePut} would come after the commit. So for these, the transaction moves outside. Further advisors
- * track each call in a thread-local {@link CachedCall}, which links a miss to its put.
+ * track each call in a thread-local {@link CachedCall}, which links a miss to its put, and evict if the method fails. Methods with ordinary
+ * caches are affected only while the load of a database cache calls them: {@link NestedCalls} may then bypass their caches.
  */
 public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareBeanPostProcessor {
 
-    /** What an annotation's cache is. */
+    /** Whether the cache that an annotation names is a database cache, and if so, when it is evicted. */
     private enum CacheKind {
         ORDINARY,
         /** It cannot be resolved yet. Its calls are tracked, but their transactions are not moved. */
@@ -79,7 +80,7 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
     private final ObjectProvider<PlatformTransactionManager> transactionManagers;
     private final Supplier<@Nullable TransactionAttributeSource> transactionAttributes;
     private final Map<List<String>, CacheKind> kindByCache = new ConcurrentHashMap<>();
-    private final OperationMatcher cachedMethods;
+    private final OperationMatcher trackedMethods;
     private final OperationMatcher putMethods;
     private final OperationMatcher preCommitMethods;
     private final OperationMatcher evictOnSuccessMethods;
@@ -105,24 +106,28 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
         this.preCommitPatterns = preCommitPatterns;
         this.operationSources = operationSources;
         this.transactionManagers = transactionManagers;
-        // needed for every call, so looked up only once
+        // Needed for every call, so looked up only once.
         this.transactionAttributes = SingletonSupplier.ofNullable(transactionAttributes::getIfUnique);
-        // With wildcard patterns, track the calls of all caches. Tracking is harmless for a cache that is not a
-        // database cache, unlike moving its transaction.
+        // A wildcard may cover a cache whose name is known only in the call, so all calls are tracked then. Unlike
+        // moving a transaction, tracking is harmless for an ordinary cache.
         boolean tracksAll = databaseCacheNames.patterns().stream().anyMatch(CacheNames::hasWildcard);
-        Predicate<CacheKind> mayBeCovered = kind -> tracksAll || kind != CacheKind.ORDINARY;
-        cachedMethods = new OperationMatcher(operation -> targetsCache(operation, mayBeCovered));
+        Predicate<CacheKind> isTracked = kind -> tracksAll || kind != CacheKind.ORDINARY;
+        trackedMethods = new OperationMatcher(operation -> targetsCache(operation, isTracked));
         putMethods = new OperationMatcher(
-                operation -> operation instanceof CachePutOperation && targetsCache(operation, mayBeCovered));
+                operation -> operation instanceof CachePutOperation && targetsCache(operation, isTracked));
         evictOnSuccessMethods = new OperationMatcher(
-                operation -> FailureEvictor.isSkippedOnFailure(operation) && targetsCache(operation, mayBeCovered));
-        preCommitMethods = new OperationMatcher(operation -> !(operation instanceof CacheableOperation)
-                && targetsCache(operation, kind -> kind == CacheKind.EVICTED_BEFORE_COMMIT));
+                operation -> FailureEvictor.isSkippedOnFailure(operation) && targetsCache(operation, isTracked));
+        preCommitMethods = new OperationMatcher(operation ->
+                evictsOrPuts(operation) && targetsCache(operation, kind -> kind == CacheKind.EVICTED_BEFORE_COMMIT));
         databaseMethods =
                 new OperationMatcher(operation -> targetsCache(operation, kind -> kind != CacheKind.ORDINARY));
         ordinaryReadMethods = new OperationMatcher(operation -> operation instanceof CacheableOperation
                 && targetsCache(operation, kind -> kind == CacheKind.ORDINARY || kind == CacheKind.UNKNOWN));
-        changeMethods = new OperationMatcher(operation -> !(operation instanceof CacheableOperation));
+        changeMethods = new OperationMatcher(CacheAdvisorPostProcessor::evictsOrPuts);
+    }
+
+    private static boolean evictsOrPuts(CacheOperation operation) {
+        return !(operation instanceof CacheableOperation);
     }
 
     @Override
@@ -136,7 +141,8 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
         for (Object layer = bean; layer instanceof Advised proxy; layer = AopProxyUtils.getSingletonTarget(layer)) {
             int cacheIndex = indexOf(proxy, BeanFactoryCacheOperationSourceAdvisor.class);
             if (cacheIndex >= 0 && !proxy.isFrozen()) {
-                rearrangeAdvisors(proxy, cacheIndex, name);
+                moveTransactionOutside(proxy, cacheIndex);
+                surroundCacheInterceptor(proxy, name);
                 interceptedBeans.add(name);
             }
         }
@@ -157,27 +163,27 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
         return -1;
     }
 
-    /**
-     * Produces this order, outermost first: the transaction of methods that evict before the commit, {@link #trackCall},
-     * {@link #evictOnFailure}, Spring's cache interceptor, {@link #runMethod}, the transaction of other methods, and {@link #markEntered}.
-     * A transaction advisor that is already outside the cache interceptor stays there.
-     */
-    private void rearrangeAdvisors(Advised proxy, int cacheIndex, String name) {
+    /** Splits the transaction's advisor in two: one outside the cache interceptor for methods that evict before the commit, one inside. */
+    private void moveTransactionOutside(Advised proxy, int cacheIndex) {
         int transactionIndex = indexOf(proxy, BeanFactoryTransactionAttributeSourceAdvisor.class);
-        if (transactionIndex > cacheIndex) {
+        if (transactionIndex > cacheIndex) { // a higher index is further inside
             var original = (BeanFactoryTransactionAttributeSourceAdvisor) proxy.getAdvisors()[transactionIndex];
+            Pointcut inside = restrict(original.getPointcut(), preCommitMethods.negate());
+            Pointcut outside = restrict(original.getPointcut(), preCommitMethods);
             proxy.removeAdvisor(transactionIndex);
-            proxy.addAdvisor(
-                    transactionIndex,
-                    new DefaultPointcutAdvisor(
-                            restrict(original.getPointcut(), preCommitMethods.negate()), original.getAdvice()));
-            proxy.addAdvisor(
-                    cacheIndex++,
-                    new DefaultPointcutAdvisor(
-                            restrict(original.getPointcut(), preCommitMethods), original.getAdvice()));
+            proxy.addAdvisor(transactionIndex, new DefaultPointcutAdvisor(inside, original.getAdvice()));
+            proxy.addAdvisor(cacheIndex, new DefaultPointcutAdvisor(outside, original.getAdvice()));
         } else if (isRepository(proxy)) {
-            proxy.addAdvisor(cacheIndex++, around(preCommitMethods, this::inTransaction));
+            proxy.addAdvisor(cacheIndex, around(preCommitMethods, this::inTransaction));
         }
+    }
+
+    /**
+     * Produces this order, outermost first: {@link #trackCall}, {@link #evictOnFailure}, {@link #useCaches} in place of Spring's cache
+     * interceptor, {@link #runMethod}, the bean's inner advisors, and {@link #markEntered}.
+     */
+    private void surroundCacheInterceptor(Advised proxy, String name) {
+        int cacheIndex = indexOf(proxy, BeanFactoryCacheOperationSourceAdvisor.class);
         var caching = (BeanFactoryCacheOperationSourceAdvisor) proxy.getAdvisors()[cacheIndex];
         Supplier<Boolean> dependsOnDatabase = SingletonSupplier.of(() -> dependsOnDataSource(name, new HashSet<>()));
         NestedCalls nestedCalls = new NestedCalls(dependsOnDatabase::get);
@@ -185,10 +191,10 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
                 invocation -> useCaches(invocation, (MethodInterceptor) caching.getAdvice(), nestedCalls)));
         SingletonSupplier<FailureEvictor> failureEvictor = SingletonSupplier.of(
                 () -> new FailureEvictor((CacheAspectSupport) caching.getAdvice(), beans, databaseCacheNames));
-        proxy.addAdvisor(cacheIndex + 1, around(cachedMethods, this::runMethod));
+        proxy.addAdvisor(cacheIndex + 1, around(trackedMethods, this::runMethod));
         proxy.addAdvisor(
                 cacheIndex, around(evictOnSuccessMethods, invocation -> evictOnFailure(invocation, failureEvictor)));
-        proxy.addAdvisor(cacheIndex, around(cachedMethods, this::trackCall));
+        proxy.addAdvisor(cacheIndex, around(trackedMethods, this::trackCall));
         proxy.addAdvisor(around(evictOnSuccessMethods, CacheAdvisorPostProcessor::markEntered));
     }
 
@@ -201,7 +207,7 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
             return caching.invoke(invocation);
         }
         boolean changesCaches = changeMethods.matches(method, type);
-        // A database cache among its caches shows that the method queries, and must get no value from a probe.
+        // A method that also has a database cache is known to query. It needs no probe, and bypasses its caches.
         return databaseMethods.matches(method, type) && !changesCaches
                 ? invocation.proceed()
                 : nestedCalls.invoke(invocation, caching, changesCaches);
@@ -215,10 +221,7 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
                                 .anyMatch(dependency -> dependsOnDataSource(dependency, visited)));
     }
 
-    /**
-     * Records that the method itself was reached. A call that an outer advisor rejects, as validation does, has changed nothing and needs
-     * no eviction.
-     */
+    /** Records that the method itself was reached. A call that an outer advisor rejects, as validation does, needs no eviction. */
     private static @Nullable Object markEntered(MethodInvocation invocation) throws Throwable {
         ((ProxyMethodInvocation) invocation).setUserAttribute(ENTERED_ATTRIBUTE, true);
         return invocation.proceed();
@@ -235,8 +238,8 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
         CachedCall call = CachedCall.begin(
                 new BeanMethod(invocation.getMethod(), type),
                 invocation.getArguments(),
-                !putMethods.matches(invocation.getMethod(), type),
-                propagation == TransactionDefinition.PROPAGATION_REQUIRES_NEW);
+                /* putsLoadedValues= */ !putMethods.matches(invocation.getMethod(), type),
+                /* requiresNew= */ propagation == TransactionDefinition.PROPAGATION_REQUIRES_NEW);
         if (propagation == TransactionDefinition.PROPAGATION_NOT_SUPPORTED) {
             call.markAutocommitted();
         }
@@ -252,10 +255,7 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
         return target == null ? invocation.getMethod().getDeclaringClass() : target.getClass();
     }
 
-    /**
-     * Performs a method's {@code @CacheEvict} and {@code @CachePut} evictions if it fails. Spring skips them then, although the method's
-     * changes may still be committed.
-     */
+    /** Spring skips {@code @CacheEvict} and {@code @CachePut} if the method fails. This evicts then, since its changes may commit. */
     private @Nullable Object evictOnFailure(
             MethodInvocation invocation, SingletonSupplier<FailureEvictor> failureEvictor) throws Throwable {
         Object result;
@@ -263,16 +263,7 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
             result = invocation.proceed();
         } catch (Throwable e) {
             CachedCall.markFailing();
-            // In an outage of the database, an eviction would take away the only values that can still be read.
-            if (((ProxyMethodInvocation) invocation).getUserAttribute(ENTERED_ATTRIBUTE) == null
-                    || CachedCall.neverReachedDatabase()) {
-                throw e;
-            }
-            // Evict, unless the method's own transaction has already ended with a rollback. That can happen for caches
-            // that evict after the commit, whose transaction stays inside this advisor.
-            if (!CachedCall.sawOnlyRollbacks()
-                    || TransactionSynchronizationManager.isActualTransactionActive()
-                    || transactionOf(invocation.getMethod(), typeOf(invocation)) == null) {
+            if (mayHaveChangedRows(invocation)) {
                 failureEvictor.obtain().evict(invocation);
             }
             throw e;
@@ -284,6 +275,19 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
                     }
                 })
                 : result;
+    }
+
+    private boolean mayHaveChangedRows(MethodInvocation failed) {
+        boolean wasEntered = ((ProxyMethodInvocation) failed).getUserAttribute(ENTERED_ATTRIBUTE) != null;
+        // In an outage of the database, an eviction would take away the only values that can still be read.
+        if (!wasEntered || CachedCall.neverReachedDatabase()) {
+            return false;
+        }
+        // If the cache evicts after the commit, the method's transaction lies inside this advisor, and has ended.
+        boolean isRolledBack = CachedCall.sawOnlyRollbacks()
+                && !TransactionSynchronizationManager.isActualTransactionActive()
+                && transactionOf(failed.getMethod(), typeOf(failed)) != null;
+        return !isRolledBack;
     }
 
     private @Nullable TransactionAttribute transactionOf(Method method, Class<?> type) {
@@ -298,10 +302,7 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
         return attribute == null ? TransactionDefinition.PROPAGATION_SUPPORTS : attribute.getPropagationBehavior();
     }
 
-    /**
-     * Runs the method itself, inside Spring's cache interceptor. It runs again if its result is rejected, for example because a database
-     * replica answered.
-     */
+    /** Runs the method itself, inside Spring's cache interceptor. It runs again if its result is rejected, as when a replica answered. */
     @SuppressWarnings("NullAway") // it ignores the nullness of type arguments
     private @Nullable Object runMethod(MethodInvocation invocation) throws Throwable {
         // Each attempt uses a clone, since an invocation can proceed only once.
@@ -332,7 +333,7 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
                 || operation.getCacheNames().stream().anyMatch(name -> kinds.test(kindOf(operation, name)));
     }
 
-    /** Evaluated on a method's first call. */
+    /** Evaluated on a method's first call, and remembered. */
     private CacheKind kindOf(CacheOperation operation, String name) {
         List<String> key = List.of(operation.getCacheManager(), operation.getCacheResolver(), name);
         CacheKind kind = kindByCache.get(key);

@@ -11,14 +11,16 @@ import org.springframework.core.Ordered;
 import org.springframework.core.PriorityOrdered;
 
 /**
- * Stands in for an unordered post-processor until Spring registers that. Spring first creates all other post-processors, and any beans
- * that they need. The delegate itself stays unordered, since it must see what the others have made of a bean.
+ * Applies a post-processor to beans that are created before Spring has registered it. Spring registers an unordered post-processor only
+ * after creating all other post-processors and the beans that they need, so it would miss those beans. The delegate cannot be ordered
+ * itself, since it must run last, to see what the other post-processors have made of a bean.
  *
- * <p>As a bean, this takes effect together with Spring's own proxies. {@link Registrar} puts it into effect before any bean exists.
+ * <p>Declared as a bean, this takes effect together with Spring's own proxies. With a {@link Registrar}, it does before any bean exists.
  */
 public final class EarlyPostProcessor implements SmartInstantiationAwareBeanPostProcessor, Ordered {
 
     private final BeanPostProcessor delegate;
+    /** True during the startup until Spring has registered the delegate. From then on, this class does nothing. */
     private final BooleanSupplier isEarly;
 
     public EarlyPostProcessor(ConfigurableListableBeanFactory beans, BeanPostProcessor delegate) {
@@ -60,7 +62,7 @@ public final class EarlyPostProcessor implements SmartInstantiationAwareBeanPost
 
         @Override
         public void postProcessBeanFactory(ConfigurableListableBeanFactory beans) {
-            for (String name : beans.getBeanNamesForType(type, false, false)) {
+            for (String name : beans.getBeanNamesForType(type, false, /* allowEagerInit= */ false)) {
                 beans.addBeanPostProcessor(new EarlyPostProcessor(beans, beans.getBean(name, type)));
             }
         }

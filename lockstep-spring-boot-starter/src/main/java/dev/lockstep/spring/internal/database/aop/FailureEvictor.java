@@ -17,7 +17,7 @@ import org.springframework.expression.ExpressionException;
 
 /**
  * Evicts for a method with {@code @CacheEvict} or {@code @CachePut} that has failed. Spring leaves the caches alone then, although
- * it may commit what the method wrote. Within a transaction, an eviction takes effect only with the commit.
+ * it may commit what the method wrote. Within a transaction, these evictions take effect only if that transaction commits.
  *
  * <p>Extends Spring's class because only a subclass can have keys and conditions evaluated as Spring does.
  */
@@ -75,10 +75,7 @@ public final class FailureEvictor extends CacheAspectSupport {
             super(metadata, arguments, target);
         }
 
-        /**
-         * A failed method has no {@code #result}. So a condition that uses it counts as true, and a key that uses it clears the whole
-         * cache.
-         */
+        /** A failed method has no {@code #result}. So a condition that uses it counts as true, and a key that uses it clears the cache. */
         void evict() {
             CacheOperation operation = getOperation();
             boolean clearAll = RESULT_REFERENCE.matcher(operation.getKey()).find()
@@ -90,7 +87,7 @@ public final class FailureEvictor extends CacheAspectSupport {
                 }
                 key = clearAll ? null : generateKey(null);
             } catch (ExpressionException e) {
-                clearAll = true; // it may need something that the method would have put into an argument
+                clearAll = true; // the expression may need an ID that the method would have set in an argument
             }
             for (Cache cache : getCaches()) {
                 if (databaseCacheNames.covers(cache.getName())) {

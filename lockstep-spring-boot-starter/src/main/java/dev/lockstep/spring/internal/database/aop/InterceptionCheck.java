@@ -17,7 +17,7 @@ import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.cache.interceptor.CacheOperationSource;
 import org.springframework.util.ClassUtils;
 
-/** After the start, names each singleton whose annotations name a database cache, but whose calls Lockstep does not intercept. */
+/** Warns in the log and in health of each singleton whose annotations name a database cache, but which lacks Lockstep's advisors. */
 public final class InterceptionCheck implements SmartInitializingSingleton, EffectiveSettings {
 
     private static final Logger log = LoggerFactory.getLogger(InterceptionCheck.class);
@@ -54,7 +54,8 @@ public final class InterceptionCheck implements SmartInitializingSingleton, Effe
         if (caches.isEmpty()) {
             return;
         }
-        Object bean = beans.getBean(name); // creates the product of a FactoryBean, if nobody has asked for it yet
+        // This may create and post-process a FactoryBean's product, so ask again. A scoped proxy's target comes later.
+        Object bean = beans.getBean(name);
         if (advisors.intercepts(name) || bean instanceof ScopedObject) {
             return;
         }

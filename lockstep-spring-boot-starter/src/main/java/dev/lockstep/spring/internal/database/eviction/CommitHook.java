@@ -11,23 +11,25 @@ import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.TransactionStatus;
 
 /**
- * Reports a transaction's changes to the caches just before its commit, after all {@code beforeCommit} callbacks. It listens
- * to every transaction manager.
+ * Listens to every transaction manager. Just before a commit, after all {@code beforeCommit} callbacks, it has the transaction's
+ * {@link TransactionChanges} lock and evict their keys. It also reports commits and rollbacks to the thread's {@link CachedCall}s, whose
+ * loads must not cache what was rolled back.
  *
  * <p>It must not throw a {@link TransactionException}: Spring would not roll back, but commit by {@code setAutoCommit(true)}.
  */
 public final class CommitHook implements TransactionExecutionListener, BeanPostProcessor {
 
     /**
-     * Whether a commit's own flush has ever evicted. Each such eviction waits for near caches by itself, so later transactions are flushed
-     * first. Others are not, since a failed flush throws other exceptions than a failed commit.
+     * JPA flushes within the commit, after this hook, and an entity listener may evict then. Each such late eviction waits for near caches
+     * separately. So after the first one, this hook flushes every writing transaction, and its evictions share one wait. Until then it
+     * flushes only transactions that have evictions, since a failed flush throws other exceptions than a failed commit.
      */
-    private volatile boolean evictsInCommit;
+    private volatile boolean hasSeenLateEviction;
 
     @Override
     public Object postProcessAfterInitialization(Object bean, String name) {
         if (bean instanceof ConfigurableTransactionManager manager) {
-            // Spring Boot may have added it already, and others after it.
+            // This listener must be the last one. Spring Boot may have added it already, and others after it.
             manager.getTransactionExecutionListeners().remove(this);
             manager.addListener(this);
         }
@@ -46,20 +48,19 @@ public final class CommitHook implements TransactionExecutionListener, BeanPostP
             return;
         }
         try {
-            // Flush first. Otherwise JPA would write while the cache keys' database locks are held, and might evict
-            // more keys.
+            // Flush first. Otherwise JPA would write while the keys' locks are held, and might evict more keys.
             if (transaction instanceof TransactionStatus status
                     && !transaction.isReadOnly()
-                    && (evictsInCommit || !changes.isEmpty())) {
+                    && (hasSeenLateEviction || !changes.isEmpty())) {
                 status.flush();
             }
-            changes.beforeCommit(() -> evictsInCommit = true);
+            changes.lockAndEvict(/* onLateEviction= */ () -> hasSeenLateEviction = true);
         } catch (SQLException | TransactionException e) {
-            throw notPrepared(e);
+            throw commitRefusal(e);
         }
     }
 
-    static DataAccessResourceFailureException notPrepared(Exception cause) {
+    static DataAccessResourceFailureException commitRefusal(Exception cause) {
         return new DataAccessResourceFailureException(
                 "The transaction is rolled back, because its cache entries could not be invalidated before the"
                         + " commit. Cause: " + cause.getMessage(),

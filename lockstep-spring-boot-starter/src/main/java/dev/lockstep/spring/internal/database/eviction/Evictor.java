@@ -2,6 +2,7 @@ package dev.lockstep.spring.internal.database.eviction;
 
 import dev.lockstep.client.NoPrimaryException;
 import dev.lockstep.spring.internal.database.group.CacheGroup;
+import dev.lockstep.spring.internal.database.group.CacheOpener;
 import dev.lockstep.spring.internal.database.group.Eviction;
 import dev.lockstep.spring.internal.database.load.CachedCall;
 import dev.lockstep.spring.internal.database.load.NestedEntry;
@@ -13,38 +14,28 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.dao.DataAccessResourceFailureException;
 
-/** Decides when an eviction runs: with the thread's Spring transaction, at once, or as soon as its cache is open. */
+/** Decides when an eviction runs: with the thread's Spring transaction if there is one, otherwise at once or when its cache is open. */
 public final class Evictor {
 
     private static final Logger log = LoggerFactory.getLogger(Evictor.class);
 
     private Evictor() {}
 
-    /** @param key the application's key; null for the whole cache */
+    /** @param key the application's key, or null for a clear; it only serves to recognize a repetition of this eviction */
     public static void request(Eviction eviction, @Nullable Object key) {
-        NestedEntry.forgetAll();
-        CacheGroup group = eviction.group();
+        NestedEntry.forgetAll(); // a running load must not reuse what nested calls read before this change
+        CacheOpener opener = eviction.group().opener;
         TransactionChanges changes = TransactionChanges.currentOrRegister();
         CachedCall call = CachedCall.current();
         if (call != null && !call.isAsync()) {
-            repeatIfTooEarlyOrLate(call, eviction, changes != null);
+            repeatAtEndIfNeeded(call, eviction, /* inTransaction= */ changes != null);
         }
         if (changes != null) {
-            try {
-                changes.add(eviction);
-                if (call == null || !call.isFailing()) {
-                    changes.addForRollback(eviction);
-                }
-                // A routing DataSource may run its own transaction, which Spring's commit and rollback do not control.
-                group.source().evictInExternalTransaction(eviction);
-            } catch (DataAccessResourceFailureException e) {
-                changes.failCommit(e);
-                throw e;
-            }
-        } else if (group.opener.getOrNull() != null) {
+            addToTransaction(changes, eviction, call);
+        } else if (opener.getOrNull() != null) {
             evictUnlessAlreadyFailed(eviction, key, call);
         } else {
-            group.opener.openAsync().thenRun(() -> evictNow(eviction, null)).whenComplete((done, failure) -> {
+            opener.openAsync().thenRun(() -> evictNow(eviction, null)).whenComplete((done, failure) -> {
                 if (failure != null) {
                     eviction.logFailure(failure);
                 }
@@ -52,18 +43,31 @@ public final class Evictor {
         }
     }
 
-    /**
-     * Schedules a second eviction for the end of the method, in two cases. Without a transaction, {@code beforeInvocation} evicts before
-     * the method's changes. In a transaction at soon-equal, the eviction waits for the caller's commit, although the method may commit its
-     * own transaction earlier.
-     */
-    private static void repeatIfTooEarlyOrLate(CachedCall call, Eviction eviction, boolean inTransaction) {
-        if (inTransaction ? !eviction.group().isSoonEqual() : call.hasRun()) {
+    private static void addToTransaction(TransactionChanges changes, Eviction eviction, @Nullable CachedCall call) {
+        try {
+            changes.add(eviction);
+            if (call == null || !call.isFailing()) { // a failed method's evictions matter only if it commits anyway
+                changes.addForRollback(eviction);
+            }
+            // A routing DataSource may run its own transaction, which Spring's commit and rollback do not control.
+            eviction.group().source().evictInExternalTransaction(eviction);
+        } catch (DataAccessResourceFailureException e) {
+            changes.failCommit(e);
+            throw e;
+        }
+    }
+
+    private static void repeatAtEndIfNeeded(CachedCall call, Eviction eviction, boolean inTransaction) {
+        // Without a transaction, @CacheEvict(beforeInvocation = true) evicts before the method's changes.
+        boolean isTooEarly = !inTransaction && !call.hasRun();
+        // A soon-equal eviction waits for the caller's commit, but the method may commit its own transaction earlier.
+        boolean mayBeTooLate = inTransaction && eviction.group().isSoonEqual();
+        if (!isTooEarly && !mayBeTooLate) {
             return;
         }
         call.runAtEnd(() -> {
             try {
-                if ((!inTransaction || call.hasCommitted())
+                if ((isTooEarly || call.hasCommitted())
                         && eviction.group().opener.getOrNull() != null) {
                     evictNow(eviction, call);
                 }
@@ -73,10 +77,7 @@ public final class Evictor {
         });
     }
 
-    /**
-     * Evicts now, unless the same eviction has just failed this call. {@code FailureEvictor} repeats the evictions of a failed method,
-     * which would wait for Redis a second time.
-     */
+    /** A failed eviction fails its method, whose evictions {@code FailureEvictor} then repeats. That must not wait for Redis again. */
     private static void evictUnlessAlreadyFailed(Eviction eviction, @Nullable Object key, @Nullable CachedCall call) {
         Object id = Arrays.asList(eviction.cacheName(), eviction.namespaces(), key);
         if (call != null && call.failsBecauseOf(id)) {
@@ -102,19 +103,22 @@ public final class Evictor {
         }
     }
 
-    /** @param call the annotated call that waits for near caches when it ends; null to wait here */
+    /** @param call the annotated call, which takes over the wait for other processes' near caches; null to wait here */
     private static void evictNow(Eviction eviction, @Nullable CachedCall call) {
         CacheGroup group = eviction.group();
-        if (!group.source().evictInExternalTransaction(eviction)) {
+        boolean isDone = group.source().evictInExternalTransaction(eviction);
+        if (!isDone) {
             if (group.isSoonEqual()) {
                 group.retrier.evict(List.of(eviction));
             } else if (call == null || call.isAsync()) {
-                eviction.toChanges().committed();
+                eviction.toChanges().committed(); // evicts, and waits for near caches
             } else {
-                Duration wait = eviction.toChanges().invalidateCommitted();
-                // An evicted key is gone from this process at once, and an early eviction is repeated at the end.
-                if (call.hasRun() || eviction.keys() == null) {
-                    call.delayBy(wait);
+                Duration nearCacheWait = eviction.toChanges().invalidateCommitted();
+                // Before the method, only a clear must wait. Single keys are gone from this process's near cache at
+                // once, and are evicted again at the end of the call.
+                boolean isClear = eviction.keys() == null;
+                if (call.hasRun() || isClear) {
+                    call.delayBy(nearCacheWait);
                 }
             }
         }

@@ -3,6 +3,7 @@ package dev.lockstep.spring.internal.database.eviction;
 import dev.lockstep.spring.internal.cache.ordinary.LockstepCache;
 import dev.lockstep.spring.internal.connection.KeyCommandListener;
 import dev.lockstep.spring.internal.database.group.CacheGroup;
+import dev.lockstep.spring.internal.database.group.Eviction;
 import java.nio.charset.StandardCharsets;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -47,15 +48,15 @@ public final class TemplateDeletions implements KeyCommandListener {
 
     @Override
     public void onDelete(byte[][] keys) {
-        evict(keys, false);
+        evictUnderPrefixes(keys, /* isLookup= */ false);
     }
 
     @Override
     public void onAccess(byte[][] keys) {
-        evict(keys, true);
+        evictUnderPrefixes(keys, /* isLookup= */ true);
     }
 
-    private void evict(byte[][] redisKeys, boolean isLookup) {
+    private void evictUnderPrefixes(byte[][] redisKeys, boolean isLookup) {
         List<String> texts = Stream.of(redisKeys)
                 .map(key -> new String(key, StandardCharsets.UTF_8))
                 .toList();
@@ -75,7 +76,7 @@ public final class TemplateDeletions implements KeyCommandListener {
         String text = new String(pattern, StandardCharsets.UTF_8);
         springPrefixByCache.forEach((cache, prefix) -> {
             if (searchesUnder(prefix, text) && !isCalledByCache()) {
-                evict(cache, prefix, null, true);
+                evict(cache, prefix, Eviction.ALL_KEYS, /* isLookup= */ true);
             }
         });
     }
@@ -85,7 +86,7 @@ public final class TemplateDeletions implements KeyCommandListener {
      * not count, since it finds the database cache's own keys too.
      */
     static boolean searchesUnder(String prefix, String pattern) {
-        String glob = pattern.replaceAll("\\?|\\[[^]]*]", "*");
+        String glob = pattern.replaceAll("\\?|\\[[^]]*]", "*"); // simpleMatch knows neither ? nor [a-z]
         for (int separator = glob.indexOf("::"); separator >= 0; separator = glob.indexOf("::", separator + 1)) {
             if (PatternMatchUtils.simpleMatch(glob.substring(0, separator + 2), prefix)) {
                 return true;
@@ -94,9 +95,8 @@ public final class TemplateDeletions implements KeyCommandListener {
         return pattern.startsWith(prefix);
     }
 
-    /** @param keys null for all */
     private static void evict(CacheGroup cache, String prefix, @Nullable List<Object> keys, boolean isLookup) {
-        if (isLookup && cache.shouldLog("lookup")) {
+        if (isLookup && cache.tryMarkLogged("lookup")) {
             log.warn(
                     "The application accesses Redis keys with the prefix '{}' directly, but Lockstep stores the"
                             + " cache '{}' under other keys. In case the application is trying to delete cache entries,"
@@ -107,12 +107,12 @@ public final class TemplateDeletions implements KeyCommandListener {
                     cache.rootName(),
                     cache.mainSetting());
         }
-        Evictor.request(cache.rootResolver().evictionOfDeleted(prefix, keys), keys);
+        Evictor.request(cache.rootResolver().eviction(prefix, keys, /* plainEviction= */ null), keys);
     }
 
     /**
-     * Whether a cache itself sent the command, as its evictions do, perhaps on another thread. The application's loader also runs inside a
-     * cache, and is recognized by {@link #LOADING_METHODS}.
+     * Whether an ordinary cache sent the command, as it does for its own evictions. The innermost cache method on the stack decides. If
+     * that is one of the {@link #LOADING_METHODS}, the command came from the application's loader, which runs inside the cache.
      */
     private static boolean isCalledByCache() {
         return StackWalker.getInstance()

@@ -7,6 +7,7 @@ import dev.lockstep.spring.internal.database.group.ValueSource;
 import dev.lockstep.spring.internal.database.key.ResolvedKey;
 import dev.lockstep.spring.internal.support.Waits;
 import java.sql.SQLException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -21,9 +22,10 @@ import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * Collects the cache evictions of the current transaction. For never-older (strongly consistent) caches, {@link CommitHook} applies them
- * just before the commit. For soon-equal caches they follow after it. Spring keeps this object with the transaction, even while that is
- * suspended.
+ * Collects the cache evictions of the current transaction. Spring keeps this object with the transaction, even while that is suspended.
+ *
+ * <p>Keys of never-older caches are locked and evicted just before the commit, when {@link CommitHook} calls {@link #lockAndEvict}.
+ * {@link #afterCompletion} evicts the rest: keys that could not be locked, keys of soon-equal caches, and plain entries.
  */
 public final class TransactionChanges implements TransactionSynchronization {
 
@@ -35,15 +37,15 @@ public final class TransactionChanges implements TransactionSynchronization {
     private final Set<Eviction> plainEvictions = new LinkedHashSet<>();
 
     private final Map<CacheGroup, List<Eviction>> evictionsByGroup = new LinkedHashMap<>();
-    /** The evictions that Spring's own cache would have made whatever becomes of the transaction. */
+    /** The evictions that also run after a rollback, as they would with Spring's ordinary cache. */
     private final Map<CacheGroup, List<Eviction>> rollbackEvictions = new LinkedHashMap<>();
-    /** The databases with never-older evictions that no lock of the transaction protects so far. */
-    private final Set<ValueSource> unpreparedSources = new HashSet<>();
+    /** The databases with never-older evictions whose keys the transaction has not locked so far. */
+    private final Set<ValueSource> unlockedSources = new HashSet<>();
 
     private @Nullable RuntimeException commitFailure;
 
-    /** Non-null between {@link #beforeCommit} and the commit. It learns that an eviction came that late. */
-    private @Nullable Runnable onEvictionInCommit;
+    /** Non-null only between {@link #lockAndEvict} and the commit. An eviction in that time is <em>late</em>, and is reported to this. */
+    private @Nullable Runnable onLateEviction;
 
     /** The changes of the current transaction; null if there are none. */
     public static @Nullable TransactionChanges current() {
@@ -77,25 +79,25 @@ public final class TransactionChanges implements TransactionSynchronization {
         if (eviction.plainEviction() != null) {
             plainEvictions.add(eviction.plainPart());
         }
-        if (!group.isSoonEqual() && !tryPrepareInCommit(eviction)) {
-            unpreparedSources.add(source);
+        if (!group.isSoonEqual() && !tryLockIfLate(eviction)) {
+            unlockedSources.add(source);
         }
     }
 
-    /** JPA flushes within its commit, after {@link #beforeCommit}, and an entity listener may evict then. */
-    private boolean tryPrepareInCommit(Eviction eviction) {
-        if (onEvictionInCommit == null) {
+    /** Locks and evicts the keys of a late eviction at once, and returns whether it did. JPA's entity listeners may evict that late. */
+    private boolean tryLockIfLate(Eviction eviction) {
+        if (onLateEviction == null) {
             return false;
         }
-        onEvictionInCommit.run();
+        onLateEviction.run();
         try {
             return eviction.group().source().beforeCommit(eviction.toChanges());
         } catch (SQLException e) {
-            throw CommitHook.notPrepared(e);
+            throw CommitHook.commitRefusal(e);
         }
     }
 
-    /** The application may have evicted because the value was old, as after a failed optimistic lock. */
+    /** Keeps an eviction for a rollback too: the application may have found the value stale, as after a failed optimistic lock. */
     void addForRollback(Eviction eviction) {
         rollbackEvictions
                 .computeIfAbsent(eviction.group(), any -> new ArrayList<>())
@@ -111,22 +113,23 @@ public final class TransactionChanges implements TransactionSynchronization {
         commitFailure = cause;
     }
 
+    /** Whether the transaction evicts this key, alone or by a clear. */
     public boolean has(CacheGroup group, ResolvedKey key) {
         Changes changes = changesBySource.get(group.source());
         return changes != null && changes.has(group.readThrough().in(key.namespace()), key.structured());
     }
 
     /** Locks and evicts the keys of never-older caches, for each database that takes part in this transaction. */
-    void beforeCommit(Runnable onLaterEviction) throws SQLException {
+    void lockAndEvict(Runnable onLateEviction) throws SQLException {
         if (commitFailure != null) {
             throw new SQLException(commitFailure.getMessage(), commitFailure);
         }
         for (Map.Entry<ValueSource, Changes> entry : changesBySource.entrySet()) {
             if (entry.getKey().beforeCommit(entry.getValue())) {
-                unpreparedSources.remove(entry.getKey());
+                unlockedSources.remove(entry.getKey());
             }
         }
-        onEvictionInCommit = onLaterEviction;
+        this.onLateEviction = onLateEviction;
     }
 
     /** Precedes the application's callbacks, which may read the caches. */
@@ -140,32 +143,32 @@ public final class TransactionChanges implements TransactionSynchronization {
         afterCompletion(STATUS_COMMITTED);
     }
 
-    /** Makes the evictions that are still due. After a commit this runs twice, since the application's callbacks may add more. */
+    /** Runs the evictions that are still due. After a commit it runs twice: before the application's callbacks, and for what they evict. */
     @Override
     public void afterCompletion(int status) {
-        onEvictionInCommit = null;
+        onLateEviction = null;
         if (status == STATUS_ROLLED_BACK) {
             rollbackEvictions.forEach((group, evictions) -> {
                 group.retrier.evictAfterRollback(evictions);
                 evictions.stream().map(Eviction::plainPart).distinct().forEach(Eviction::evictPlain);
             });
         } else {
-            evictAfterCommit(status == STATUS_COMMITTED);
+            evictAfterCommit(/* isCommitCertain= */ status == STATUS_COMMITTED);
         }
         changesBySource.clear();
         plainEvictions.clear();
         evictionsByGroup.clear();
         rollbackEvictions.clear();
-        unpreparedSources.clear();
+        unlockedSources.clear();
     }
 
-    private void evictAfterCommit(boolean isCertain) {
-        long waitNanos = 0;
+    private void evictAfterCommit(boolean isCommitCertain) {
+        long nearCacheWaitNanos = 0;
         for (Map.Entry<ValueSource, Changes> entry : changesBySource.entrySet()) {
             try {
-                if (unpreparedSources.contains(entry.getKey())) {
-                    waitNanos = Math.max(
-                            waitNanos, entry.getValue().invalidateCommitted().toNanos());
+                if (unlockedSources.contains(entry.getKey())) {
+                    Duration wait = entry.getValue().invalidateCommitted();
+                    nearCacheWaitNanos = Math.max(nearCacheWaitNanos, wait.toNanos());
                 }
             } catch (RuntimeException e) {
                 log.error(
@@ -177,7 +180,7 @@ public final class TransactionChanges implements TransactionSynchronization {
         evictionsByGroup.forEach((group, evictions) -> {
             if (group.isSoonEqual()) {
                 group.retrier.evict(evictions);
-            } else if (isCertain && unpreparedSources.contains(group.source()) && group.shouldLog("late eviction")) {
+            } else if (isCommitCertain && unlockedSources.contains(group.source()) && group.tryMarkLogged("unlocked")) {
                 log.warn(
                         "An entry of the cache '{}' is evicted only after the commit, because the transaction does"
                                 + " not run on the cache's database. If the process crashes between the commit and"
@@ -187,7 +190,7 @@ public final class TransactionChanges implements TransactionSynchronization {
                         group.propertyPrefix());
             }
         });
-        Waits.sleepUninterruptibly(waitNanos);
+        Waits.sleepUninterruptibly(nearCacheWaitNanos);
         plainEvictions.forEach(Eviction::evictPlain);
     }
 }

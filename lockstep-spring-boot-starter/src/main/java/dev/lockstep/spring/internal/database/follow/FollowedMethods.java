@@ -24,10 +24,18 @@ import org.springframework.cache.interceptor.CacheableOperation;
 import org.springframework.cache.interceptor.SimpleKeyGenerator;
 import org.springframework.util.PatternMatchUtils;
 
-/** Reads the {@code @Cacheable} annotations of a cache that follows the database's log, and knows the rules that apply to each. Thread-safe. */
+/**
+ * Knows which follow rules apply to each {@code @Cacheable} method of a cache. With the rule {@code product(id)}, a changed row evicts only
+ * its own key of {@code findById(id)}. A method to which no rule of a table applies loses all its values at any change of that table.
+ *
+ * <p>{@link RuleMatcher} compares each method with all others, so the rules are assigned anew whenever a method is registered. Thread-safe.
+ */
 public final class FollowedMethods {
 
-    /** @param rulesByGlob for the keys with fixed text, which application code may also pass to the cache directly */
+    /**
+     * @param rulesByGlob by the pattern of each key with fixed text, such as {@code sku:*}, for keys that are passed to the cache directly
+     * @param rulesByCall remembers the answers of {@link #rulesFor}
+     */
     private record Assignment(
             Map<Method, List<FollowRule>> rulesByMethod,
             Map<String, List<FollowRule>> rulesByGlob,
@@ -52,7 +60,7 @@ public final class FollowedMethods {
         this.interceptor = interceptor;
     }
 
-    /** Call it before the cache is first read. */
+    /** Reads the columns of the rules' tables, which {@link RuleMatcher} needs. Call it before the cache is first read. */
     public void readColumns(Catalog database) throws SQLException {
         Map<String, Set<String>> columns = new HashMap<>();
         for (String table : rules.stream().map(FollowRule::table).distinct().toList()) {
@@ -96,9 +104,11 @@ public final class FollowedMethods {
             return true;
         }
         char c = text.charAt(index);
-        return c > 127 || !(Character.isLetterOrDigit(c) || c == '.');
+        boolean isAscii = c <= 127;
+        return !isAscii || !(Character.isLetterOrDigit(c) || c == '.');
     }
 
+    /** Without a method, all rules apply, unless the key looks like that of a method with fewer. */
     private List<FollowRule> rulesForText(String keyText) {
         List<FollowRule> common = rules;
         for (Map.Entry<String, List<FollowRule>> entry : assignment.rulesByGlob.entrySet()) {
@@ -109,14 +119,16 @@ public final class FollowedMethods {
         return common;
     }
 
-    /** The bean may be lazy, and a resolver or a manager may have chosen this cache under another name. */
+    /** Registers the caller and the other methods of its bean, which the startup may have missed, as it does for a lazy bean. */
     private List<FollowRule> onFirstCall(BeanMethod caller) {
         List<CacheOperation> operations = cacheableOperations(caller);
-        Predicate<CacheOperation> filter = operations.stream().anyMatch(this::namesOwnCache)
+        // If a resolver or a manager has chosen this cache under another name, take the annotations with that name.
+        Predicate<CacheOperation> fillsOwnCache = operations.stream().anyMatch(this::namesOwnCache)
                 ? this::namesOwnCache
                 : operation -> operations.stream()
                         .anyMatch(called -> called.getCacheNames().equals(operation.getCacheNames()));
-        Assignment updated = register(Stream.concat(Stream.of(caller), BeanMethod.allOf(caller.beanClass())), filter);
+        Stream<BeanMethod> methods = Stream.concat(Stream.of(caller), BeanMethod.allOf(caller.beanClass()));
+        Assignment updated = register(methods, fillsOwnCache);
         List<FollowRule> applicable = updated.rulesByMethod.getOrDefault(caller.implementation(), List.of());
         updated.rulesByCall.put(caller, applicable);
         return applicable;
@@ -165,8 +177,8 @@ public final class FollowedMethods {
         }
         boolean hasDefaultGenerator = operation.getKeyGenerator().isEmpty()
                 && Objects.requireNonNull(interceptor.get()).getKeyGenerator().getClass() == SimpleKeyGenerator.class;
-        return new MethodKey(
-                method.getName(), hasDefaultGenerator ? parser.defaultKey() : null, parser.parameterNames());
+        KeyShape shape = hasDefaultGenerator ? parser.defaultKey() : null; // a custom generator's key is unknown
+        return new MethodKey(method.getName(), shape, parser.parameterNames());
     }
 
     private Assignment assignRules() {
@@ -174,7 +186,7 @@ public final class FollowedMethods {
                 rules, keysByMethod.values().stream().flatMap(Set::stream).toList(), columnsByTable);
         Assignment next = new Assignment(new HashMap<>(), new HashMap<>(), new ConcurrentHashMap<>());
         keysByMethod.forEach((method, keys) -> {
-            // A call does not reveal which of several annotations has built a key.
+            // A rule must apply to all annotations of a method, since a call does not reveal which one built its key.
             List<FollowRule> applicable = List.copyOf(rules.stream()
                     .filter(rule -> keys.stream().allMatch(key -> matcher.applies(rule, key)))
                     .toList());

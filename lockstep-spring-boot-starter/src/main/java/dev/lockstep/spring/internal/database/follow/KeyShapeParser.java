@@ -26,10 +26,16 @@ import org.springframework.expression.spel.standard.SpelExpressionParser;
 import org.springframework.util.ReflectionUtils;
 import org.springframework.util.StringUtils;
 
-/** Derives the {@link KeyShape} of one method from Spring's default key, or from a SpEL expression. Null means that it is not understood. */
+/**
+ * Derives the {@link KeyShape} of one method from Spring's default key, or from a SpEL expression. {@code #sku} is a variable,
+ * {@code 'sku:' + #sku} is a text with a variable, and {@code {#shopId, #sku}} is a tuple. Each method returns null for a key that it
+ * does not understand; no follow rule then applies to that key.
+ */
 final class KeyShapeParser {
+    /** {@code #p0} or {@code #a0}, with the index in group 1; or {@code args[0]}, with the index in group 2. */
     private static final Pattern INDEXED_ARGUMENT =
             Pattern.compile("#[pa](\\d{1,3})|(?:#root\\.)?args\\.?\\[(\\d{1,3})]");
+    /** {@code id}, {@code id()} or {@code getId()}. */
     private static final Pattern PROPERTY = Pattern.compile("(?:get(?=[A-Z]))?(\\w+)(?:\\(\\))?");
 
     private final Method method;
@@ -38,7 +44,7 @@ final class KeyShapeParser {
     KeyShapeParser(Method method) {
         this.method = method;
         String[] names = new DefaultParameterNameDiscoverer().getParameterNames(method);
-        // Without names, the arguments of two methods must not pass for the same thing.
+        // Invented names include the method's, so that the arguments of two methods never seem to mean the same.
         parameterNames = names != null
                 ? List.of(names)
                 : IntStream.range(0, method.getParameterCount())
@@ -101,6 +107,7 @@ final class KeyShapeParser {
         return left.isVariable() && right.isVariable() ? null : left.concat(right);
     }
 
+    /** Parses a chain such as {@code #order.id}, {@code 'sku:'.concat(#sku)}, {@code #id.toString()} or {@code T(Keys).PREFIX}. */
     private @Nullable KeyShape parsePath(List<SpelNode> path) {
         if (path.size() == 1) {
             return parse(path.get(0));
@@ -123,21 +130,18 @@ final class KeyShapeParser {
         return parseReference(text);
     }
 
-    /** Parses the method's name, or an argument with a path of properties. */
+    /** Parses {@code #root.methodName}, or an argument with any properties, such as {@code #order.id} or {@code #p0.id}. */
     private @Nullable KeyShape parseReference(String text) {
         if (text.matches("(#root\\.)?method(Name|\\.name)")) {
             return KeyShape.literal(method.getName());
         }
         Matcher indexed = INDEXED_ARGUMENT.matcher(text);
         String[] path = (indexed.lookingAt() ? text.substring(indexed.end()) : text).split("\\.", -1);
-        int index = path[0].isEmpty()
+        int index = path[0].isEmpty() // the indexed argument has been cut off
                 ? Integer.parseInt(indexed.group(indexed.group(1) == null ? 2 : 1))
                 : parameterNames.stream().map(name -> "#" + name).toList().indexOf(path[0]);
         if (index < 0 || index >= parameterNames.size()) {
             return null;
-        }
-        if (path.length == 1) {
-            return argument(index);
         }
         StringBuilder name = new StringBuilder(parameterNames.get(index));
         Class<?> type = method.getParameterTypes()[index];

@@ -14,20 +14,20 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.util.StringUtils;
 
 /**
- * Decides which follow rules name the rows that each cached method reads.
- *
- * <p>A rule can apply only if the method's key has its shape. That is not enough, since {@code search(term)} has the same shape as
- * {@code findBySku(sku)}. So the rule goes to the methods whose variables are named like its columns. If no method has such names, it goes to
- * those of the right shape, provided that they agree on their names, and these suggest no other meaning. A method without a rule only loses hits.
+ * Guesses from names whether a method's cache key holds the columns of a follow rule, such as {@code product(sku)}. The key must have the
+ * rule's shape. That is not enough, since {@code search(term)} has the same shape as {@code findBySku(sku)}. So the rule applies to a
+ * method whose key variables are named like the rule's columns. It also applies to a <em>candidate</em>, such as {@code find(code)}, unless
+ * the cache has a rival: a method with other variables that may hold the columns. In doubt no rule applies, which only costs hits.
  *
  * @param allKeys those of all methods that fill the cache
  * @param columnsByTable all columns of the rules' tables
  */
 record RuleMatcher(List<FollowRule> rules, Collection<MethodKey> allKeys, Map<String, Set<String>> columnsByTable) {
 
+    /** What a method selects by: {@code Sku} in {@code findBySku}. */
     private static final Pattern CRITERION = Pattern.compile("By([A-Z].*)");
 
-    /** Includes Spring Data's keywords for comparisons other than equality. */
+    /** The name of a method that does not select by equality, such as {@code findByPriceGreaterThan}. */
     private static final Pattern SEARCH_METHOD = Pattern.compile(
             "^search|By.*(Like|Contain(s|ing)|(Start|End)(s|ing)With|Between|Than|Before|After|Not|Or|In|Regex|IgnoreCase)(?![a-z])");
 
@@ -50,6 +50,7 @@ record RuleMatcher(List<FollowRule> rules, Collection<MethodKey> allKeys, Map<St
             return isQualified ? List.of(StringUtils.uncapitalize(criterion.group(1))) : names;
         }
 
+        /** Whether the key has the rule's shape. A search does not count, unless fixed text in its key ties it to the rule. */
         boolean fits(FollowRule rule) {
             return shape != null
                     && shape.fits(rule)
@@ -61,15 +62,15 @@ record RuleMatcher(List<FollowRule> rules, Collection<MethodKey> allKeys, Map<St
         if (namesOtherColumn(rule, key)) {
             return false;
         }
-        if (matchesByName(rule, key)) {
+        if (key.fits(rule) && unmatchedVariables(rule, key).isEmpty()) {
             return true;
         }
-        if (!isCandidate(rule, key)) {
-            return false;
-        }
-        return allKeys.stream()
-                .noneMatch(other -> !other.variables().equals(key.variables())
-                        && (other.shape() == null || isCandidate(rule, other) || hasAllColumns(rule, other)));
+        return isCandidate(rule, key) && allKeys.stream().noneMatch(other -> isRival(rule, key, other));
+    }
+
+    private boolean isRival(FollowRule rule, MethodKey key, MethodKey other) {
+        return !other.variables().equals(key.variables())
+                && (other.shape() == null || isCandidate(rule, other) || mentionsAllColumns(rule, other));
     }
 
     /** Whether a variable, such as {@code orderId}, names another column of the table than the one at its place in the rule. */
@@ -84,11 +85,7 @@ record RuleMatcher(List<FollowRule> rules, Collection<MethodKey> allKeys, Map<St
                                         && columns.stream().anyMatch(column -> namesExactly(variables.get(i), column)));
     }
 
-    private boolean matchesByName(FollowRule rule, MethodKey key) {
-        return key.fits(rule) && unmatchedVariables(rule, key).isEmpty();
-    }
-
-    /** Whether a key may hold the rule's columns, one of them under another name. */
+    /** Whether a key may hold the rule's columns, at most one of them under another name, which suggests no other meaning. */
     private boolean isCandidate(FollowRule rule, MethodKey key) {
         if (!key.fits(rule) || selectsByOtherColumn(rule, key)) {
             return false;
@@ -97,9 +94,10 @@ record RuleMatcher(List<FollowRule> rules, Collection<MethodKey> allKeys, Map<St
         return unmatched.size() <= 1
                 && unmatched.stream()
                         .noneMatch(variable ->
-                                OTHER_MEANING.matcher(variable).matches() || namesAnyColumn(variable, rule.table()));
+                                OTHER_MEANING.matcher(variable).matches() || namesRuleColumn(variable, rule.table()));
     }
 
+    /** Whether the method's name contradicts the rule, as {@code getByKind} does for {@code product(sku)}. */
     private boolean selectsByOtherColumn(FollowRule rule, MethodKey key) {
         Matcher criterion = CRITERION.matcher(key.methodName());
         return rule.columns().size() == 1
@@ -117,40 +115,40 @@ record RuleMatcher(List<FollowRule> rules, Collection<MethodKey> allKeys, Map<St
                 .toList();
     }
 
-    private boolean hasAllColumns(FollowRule rule, MethodKey key) {
+    private boolean mentionsAllColumns(FollowRule rule, MethodKey key) {
         return rule.columns().stream()
                 .allMatch(column -> Stream.concat(key.variables().stream(), key.parameterNames().stream())
                         .anyMatch(name -> isNamedLike(name, column, rule.table())));
     }
 
-    /** Also accepts a column's last word, such as {@code key} for {@code config_key}, unless that is another column. */
+    /** The loosest test: {@link #isNameOfColumn}, or a last word ({@code key} for {@code config_key}) that is no other rule column. */
     private boolean isNamedLike(String variable, String column, String table) {
         return isNameOfColumn(variable, column, table)
                 || (column.toLowerCase(Locale.ROOT).endsWith("_" + normalize(variable))
-                        && !namesAnyColumn(variable, table));
+                        && !namesRuleColumn(variable, table));
     }
 
-    private boolean namesAnyColumn(String variable, String table) {
+    private boolean namesRuleColumn(String variable, String table) {
         return rules.stream()
                 .filter(rule -> rule.table().equalsIgnoreCase(table))
                 .flatMap(rule -> rule.columns().stream())
                 .anyMatch(column -> isNameOfColumn(variable, column, table));
     }
 
-    /** For {@code shop_id} it accepts {@code shopId}, {@code shop.id} and {@code shop}; for {@code product.id} also {@code productId}. */
+    /** {@link #namesExactly}, or the column's name after a part of the table's name: {@code productId} for {@code product(id)}. */
     private static boolean isNameOfColumn(String variable, String column, String table) {
-        if (column.equals("*")) {
+        if (column.equals("*")) { // stands for the name that a pattern of schemas or tables has matched
             return variable.matches("(?i).*(tenant|schema|shard).*");
         }
         String name = nameOf(variable);
         String columnName = normalize(column);
+        String singularTable = normalize(table).replaceFirst("ies$", "y");
         return namesExactly(variable, column)
                 || (name.endsWith(columnName)
-                        && normalize(table)
-                                .replaceFirst("ies$", "y")
-                                .contains(name.substring(0, name.length() - columnName.length())));
+                        && singularTable.contains(name.substring(0, name.length() - columnName.length())));
     }
 
+    /** The strictest test. For the column {@code shop_id}, it accepts {@code shopId}, {@code shop.id} and {@code shop}. */
     private static boolean namesExactly(String variable, String column) {
         String name = nameOf(variable);
         return normalize(column).equals(name) || normalize(column).equals(name + "id");

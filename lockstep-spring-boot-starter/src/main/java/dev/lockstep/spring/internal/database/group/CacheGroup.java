@@ -22,7 +22,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.springframework.util.function.SingletonSupplier;
 
-/** The settings and shared state of a group, whose caches are namespaces of a single {@code ReadThrough}. */
+/** The settings and state of the caches that one configured name or pattern covers. They are namespaces of one {@code ReadThrough}. */
 public final class CacheGroup {
 
     public final String pattern;
@@ -58,13 +58,10 @@ public final class CacheGroup {
         unstoredLoads = new UnstoredLoads(propertyPrefix());
     }
 
-    /**
-     * The group's representative cache name. It is derived from the pattern, since all processes must agree on it whichever cache they use
-     * first.
-     */
+    /** The cache name that stands for the group: {@code role} for {@code role:*}. All processes agree on it, whichever caches they use. */
     public String rootName() {
-        String stem = CacheNames.stem(pattern);
-        return stem.isEmpty() ? "~any" : stem;
+        String literalPart = CacheNames.stem(pattern);
+        return literalPart.isEmpty() ? "~any" : literalPart;
     }
 
     public String propertyPrefix() {
@@ -131,22 +128,18 @@ public final class CacheGroup {
         if (inactiveReason != null) {
             throw new IllegalStateException(mainSetting() + " cannot take effect: " + inactiveReason);
         }
-        // The root uses the default Redis client (empty server label), and has no root resolver of its own.
-        return new KeyResolver(this, managers.define(rootName()), "", null);
+        return new KeyResolver(this, managers.define(rootName()), /* serverVariant= */ "", /* rootResolver= */ null);
     }
 
     public KeyResolver resolverFor(CacheDefinition definition) {
         // A manager with another Redis client labels its values with its name, to keep equal keys apart.
-        return new KeyResolver(
-                this,
-                definition,
-                definition.client() == managers.defaultClient() ? "" : definition.managerName(),
-                rootResolver());
+        String serverVariant = definition.client() == managers.defaultClient() ? "" : definition.managerName();
+        return new KeyResolver(this, definition, serverVariant, rootResolver());
     }
 
     /**
-     * Computes the prefixes that these caches would have at the start if each were configured by its exact name. Pass only names that
-     * annotations state: one that is computed in a call may hold a tenant.
+     * Records the key prefixes that these caches have without a tenant. A followed cache trusts values under them to come from the default
+     * schema. Pass only names that annotations state, since a name that is computed in a call may contain a tenant.
      */
     public void recordStartupPrefixes(List<String> names) {
         startupPrefixes = names.stream()
@@ -164,8 +157,8 @@ public final class CacheGroup {
         return namesByMethod.computeIfAbsent(caller.method(), any -> FollowedMethods.nameOf(caller.implementation()));
     }
 
-    /** True once per topic, for all caches of the group together. */
-    public boolean shouldLog(String topic) {
+    /** Marks a topic as logged for the whole group. Returns true only the first time, when the caller should log it. */
+    public boolean tryMarkLogged(String topic) {
         return !loggedTopics.contains(topic) && loggedTopics.add(topic);
     }
 }

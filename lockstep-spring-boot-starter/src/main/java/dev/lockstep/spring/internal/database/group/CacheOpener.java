@@ -56,10 +56,10 @@ public final class CacheOpener {
         return cache;
     }
 
-    /** Like {@link #get}, for readers, which can bypass the cache. A caller that may hold a connection gets null instead of waiting. */
+    /** Like {@link #get}, but a caller that may hold a connection gets null instead of waiting. Such a reader bypasses the cache. */
     public @Nullable OpenCache getOrNull() {
         OpenCache cache = opened;
-        return cache == null ? await(0) : cache;
+        return cache == null ? await(/* limitNanos= */ 0) : cache;
     }
 
     /** Describes how the cache is following the database's change log, for health details. Contacts no server. */
@@ -88,18 +88,16 @@ public final class CacheOpener {
         return getOrStartAttempt().result();
     }
 
-    /**
-     * Waits for the current attempt. The time limit, after which the result is null, applies only if this thread may hold a connection that
-     * the attempt needs.
-     */
-    private @Nullable OpenCache await(long waitNanos) {
+    /** Waits for the current attempt. A thread that may hold a connection, which the attempt may need, gets null after the time limit. */
+    private @Nullable OpenCache await(long limitNanos) {
         Attempt attempt = getOrStartAttempt();
         // Use a copy, so that the timeout does not complete the shared future.
         CompletableFuture<@Nullable OpenCache> result = attempt.result().thenApply(open -> open);
-        if (TransactionSynchronizationManager.isSynchronizationActive()
-                || !TransactionSynchronizationManager.getResourceMap().isEmpty()) {
-            result = result.completeOnTimeout(
-                    null, attempt.startNanos() + waitNanos - System.nanoTime(), TimeUnit.NANOSECONDS);
+        boolean mayHoldConnection = TransactionSynchronizationManager.isSynchronizationActive()
+                || !TransactionSynchronizationManager.getResourceMap().isEmpty();
+        if (mayHoldConnection) {
+            long remainingNanos = attempt.startNanos() + limitNanos - System.nanoTime();
+            result = result.completeOnTimeout(null, remainingNanos, TimeUnit.NANOSECONDS);
         }
         try {
             return result.join();
@@ -115,8 +113,7 @@ public final class CacheOpener {
             if (lastAttempt != null && !lastAttempt.result().isCompletedExceptionally()) {
                 return lastAttempt;
             }
-            // The first attempt runs inline: during startup, another thread could not get the beans that this thread
-            // is creating.
+            // The first attempt runs inline: another thread could not get the beans that this one is creating.
             executor = lastAttempt == null ? Runnable::run : CacheOpener::runInBackground;
             lastAttempt = next;
         }

@@ -13,7 +13,7 @@ import org.slf4j.LoggerFactory;
  * which may have changed by the commit.
  *
  * @param namespaces the key prefixes to evict from
- * @param keys null to clear the namespaces
+ * @param keys the keys to evict, or {@link #ALL_KEYS}
  * @param plainEviction removes the entry of Spring's ordinary cache of the same name; null if no process reads that cache
  */
 public record Eviction(
@@ -22,6 +22,9 @@ public record Eviction(
         List<Namespace> namespaces,
         @Nullable List<Object> keys,
         @Nullable Runnable plainEviction) {
+
+    /** In place of a list of keys, this clears the namespaces. */
+    public static final @Nullable List<Object> ALL_KEYS = null;
 
     private static final Logger log = LoggerFactory.getLogger(Eviction.class);
 
@@ -43,7 +46,7 @@ public record Eviction(
 
     /** Only one key of one namespace, or the whole namespace if the key is null. */
     Eviction restrictTo(Namespace namespace, @Nullable Object key) {
-        return new Eviction(group, cacheName, List.of(namespace), key == null ? null : List.of(key), null);
+        return new Eviction(group, cacheName, List.of(namespace), key == null ? ALL_KEYS : List.of(key), null);
     }
 
     /** Only the part that evicts from Spring's ordinary cache. */

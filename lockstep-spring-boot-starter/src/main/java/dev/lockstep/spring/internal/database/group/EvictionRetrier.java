@@ -17,8 +17,8 @@ import org.slf4j.LoggerFactory;
 import reactor.core.scheduler.Schedulers;
 
 /**
- * Runs a group's evictions that follow a transaction, and retries failed ones in the background, since the caller could do nothing about
- * a failure. These are the evictions of soon-equal caches, and those of a transaction that has rolled back. Thread-safe.
+ * Runs those evictions of a group that come after a transaction's end: all of a soon-equal cache, and any after a rollback. The caller
+ * could do nothing about a failure, so a failed eviction stays <em>pending</em>, and is retried in the background. Thread-safe.
  */
 public final class EvictionRetrier implements AutoCloseable {
 
@@ -30,7 +30,7 @@ public final class EvictionRetrier implements AutoCloseable {
     /** Beyond this, the whole group is cleared instead. */
     private static final int MAX_PENDING_KEYS = 100_000;
 
-    /** @param key null for all keys */
+    /** One key of a namespace, or the whole namespace if the key is null. */
     private record Target(String namespace, @Nullable String key) {}
 
     /** Compared by identity, so that a retry in flight does not complete a later eviction of the same target. */
@@ -58,7 +58,7 @@ public final class EvictionRetrier implements AutoCloseable {
         evict(evictions, timeout.get());
     }
 
-    /** Nothing has changed that would be worth a wait for a failover. */
+    /** Waits for Redis only briefly: no row has changed, so the eviction is not worth waiting for a failover. */
     public void evictAfterRollback(Collection<Eviction> evictions) {
         evict(evictions, ROLLBACK_TIMEOUT);
     }
@@ -118,19 +118,20 @@ public final class EvictionRetrier implements AutoCloseable {
         if (closed) {
             return;
         }
-        if (!drain()) {
+        if (!tryDrain()) {
             scheduleRetry();
             return;
         }
         log.info("The deferred evictions from the cache '{}' have completed", group.pattern);
         retrying.set(false);
+        // An eviction that failed since tryDrain() still saw the flag set, and so has scheduled no retry.
         if (!pending.isEmpty() && retrying.compareAndSet(false, true)) {
             scheduleRetry();
         }
     }
 
-    /** Returns false at the first batch that fails. */
-    private boolean drain() {
+    /** Runs all pending evictions, and returns false at the first batch that fails. */
+    private boolean tryDrain() {
         while (!pending.isEmpty()) {
             List<Map.Entry<Target, Pending>> batch =
                     pending.entrySet().stream().limit(BATCH_SIZE).toList();
@@ -145,7 +146,7 @@ public final class EvictionRetrier implements AutoCloseable {
     @Override
     public void close() {
         closed = true;
-        if (!drain()) {
+        if (!tryDrain()) {
             log.warn(
                     "The application is shutting down with deferred evictions from the cache '{}'. Stale values"
                             + " remain until they expire, unless you clear the cache when Redis is available again",

@@ -28,27 +28,23 @@ import org.springframework.data.redis.serializer.RedisSerializationContext.Seria
 import org.springframework.util.StringUtils;
 
 /**
- * Maps the keys of a Spring cache to those of the {@link ReadThrough} that keeps it consistent with a database.
+ * Maps the keys of a Spring cache to those of the {@link ReadThrough} that keeps it consistent with a database. For example, Spring's
+ * {@code prices::17} becomes the key {@code 17} in the {@link Namespace} {@code prices:~v2}. A namespace has three parts:
  *
  * <ul>
- *   <li>Each key prefix, which may depend on the tenant, becomes a {@link Namespace}.
- *   <li>Clearing one of a namespace's <em>parents</em> clears it too, which emulates Spring's clearing by pattern.
- *   <li>A namespace's <em>variant</em> keeps values apart that share a Redis key here but would not in Spring.
- *   <li><em>Plain</em> entries are those of Spring's ordinary cache ({@code prices::17}). During a migration from that cache (the level
- *       prepare, then the setting rollout), evictions cover plain entries too.
+ *   <li>Its <em>name</em> begins its Redis keys, and is derived from the caller's key prefix, which may depend on the tenant.
+ *   <li>Its <em>parents</em> are the namespaces whose clearing clears it too. They emulate Spring's clearing by pattern.
+ *   <li>Its <em>variant</em> keeps values apart that share a Redis key here but would not in Spring.
  * </ul>
  *
- * <p>Processes may compute different prefixes at startup, and Spring does not reveal whether a prefix is fixed. So a call's Redis key
- * depends only on that call's prefix, never on the <em>startup prefix</em>.
+ * <p>The <em>startup prefix</em> is the one that the group computed at startup. It may differ between processes, so it affects only parents
+ * and variants. The name never depends on it, so that all processes evict the same Redis key.
  */
 public final class KeyResolver {
 
     private static final Pattern TRAILING_ZERO = Pattern.compile("\\.\\d*0(?!\\d)");
 
-    /**
-     * The value serializer, key prefix, cache name and namespace that the group's first resolver computed at startup. The group's
-     * {@code ReadThrough} is opened with them.
-     */
+    /** What the group's root resolver computed at startup. The group's {@code ReadThrough} is opened with these values. */
     private record StartupState(SerializationPair<Object> format, String prefix, String cacheName, String namespace) {}
 
     private final CacheGroup group;
@@ -58,7 +54,7 @@ public final class KeyResolver {
     /** Spring's ordinary cache, which can compute a Redis key now and evict it later. */
     private final DeferredEvictions plainEvictions;
     /** The literal part of the configured pattern, such as {@code role} for {@code role:*}. */
-    private final String patternStem;
+    private final String patternLiteral;
 
     /** Tells apart equal keys that Spring would store on different servers. */
     private final String serverVariant;
@@ -68,24 +64,24 @@ public final class KeyResolver {
     private final boolean hasStartupFormat;
     private final StartupState startup;
 
-    /** The parent through which all prefixes other than the startup prefix are cleared. */
+    /** A parent of every namespace but that of the startup prefix. Clearing these two thus clears the whole group. */
     private final String allPrefixesNamespace;
 
-    /** @param rootResolver the group's first resolver; null if this is that one */
+    /** @param rootResolver the resolver with which the group is opened; null when that one is being created */
     @SuppressWarnings("ReferenceEquality")
     public KeyResolver(
             CacheGroup group, CacheDefinition definition, String serverVariant, @Nullable KeyResolver rootResolver) {
         this.group = group;
         boolean isPrepareLevel = group.level == Level.PREPARE;
         this.serverVariant = serverVariant;
-        patternStem = CacheNames.withoutOptions(CacheNames.stem(group.pattern));
+        patternLiteral = CacheNames.withoutOptions(CacheNames.stem(group.pattern));
         springFormat = new SpringCacheFormat(definition);
         plainEvictions = isPrepareLevel ? definition.ordinaryCache().get() : definition.evictor();
         Cache decorated =
                 definition.isTransactionAware() ? new TransactionAwareCacheDecorator(plainEvictions) : plainEvictions;
         ordinaryCache = isPrepareLevel ? decorated : null;
         isMigrating = isPrepareLevel || group.settings.isRollingOut();
-        // Applications also read Spring's keys by template, and rely on evictions to remove them.
+        // An application with its own cache manager may read plain entries by template, and rely on their eviction.
         evictsPlain = isMigrating || !definition.isAutoConfigured();
         startup = rootResolver == null ? createStartupState() : rootResolver.startup;
         hasStartupFormat = startup.format() == definition.configuration().getValueSerializationPair();
@@ -94,7 +90,7 @@ public final class KeyResolver {
 
     private StartupState createStartupState() {
         String prefix = orElse(springFormat::prefix, group.rootName() + "::");
-        String name = stemOf(prefix);
+        String name = baseNameOf(prefix);
         return new StartupState(
                 springFormat.getCacheConfiguration().getValueSerializationPair(),
                 prefix,
@@ -120,7 +116,7 @@ public final class KeyResolver {
         return springFormat;
     }
 
-    /** Spring's own cache, if it still answers reads. */
+    /** Spring's ordinary cache, which answers reads at the level prepare; null at other levels. */
     public @Nullable Cache ordinaryCache() {
         return ordinaryCache;
     }
@@ -135,22 +131,22 @@ public final class KeyResolver {
         return hasStartupFormat ? readThrough.in(namespace) : readThrough.in(namespace, springFormat);
     }
 
-    /** The view in which to read a key. The caller is null if the application uses the cache directly. */
-    public ReadThrough<Object, Object> view(
+    /** The view in which to read a key. It tells a followed cache what the key depends on. The caller is null for a direct cache call. */
+    public ReadThrough<Object, Object> viewForRead(
             ReadThrough<Object, Object> readThrough,
             ResolvedKey key,
             @Nullable BeanMethod caller,
             @Nullable Object @Nullable [] arguments) {
         ReadThrough<Object, Object> view = view(readThrough, key.namespace());
-        if (!group.settings.follow().isEmpty()) {
+        if (!group.settings.follow().isEmpty()) { // follow=auto learns which arguments of each method name rows
             view = caller == null || arguments == null
-                    ? view.calledBy("", List.of(key.columnValues()))
+                    ? view.calledBy(/* method= */ "", List.of(key.columnValues()))
                     : view.calledBy(group.nameOf(caller), Arrays.asList(arguments));
         }
-        if (group.isStartupPrefix(key.prefix())) {
+        if (group.isStartupPrefix(key.prefix())) { // any other prefix may stand for a tenant with its own schema
             view = view.fromDefaultSchema();
         }
-        FollowedMethods methods = group.followedMethods;
+        FollowedMethods methods = group.followedMethods; // null without follow rules, such as product(id)
         return methods == null
                 ? view
                 : view.followedBy(methods.rulesFor(caller, key.text()), key.prefix(), any -> key.columnValues());
@@ -170,7 +166,7 @@ public final class KeyResolver {
     /** An eviction that clears the namespaces of all prefixes, but no plain entries. */
     public Eviction evictionOfAllPrefixes() {
         List<Namespace> namespaces = List.of(Namespace.of(allPrefixesNamespace), Namespace.of(defaultNamespace()));
-        return new Eviction(group, springFormat.getName(), namespaces, null, null);
+        return new Eviction(group, springFormat.getName(), namespaces, Eviction.ALL_KEYS, /* plainEviction= */ null);
     }
 
     /** The calling thread's namespace, or the default one if it has no prefix. */
@@ -204,44 +200,46 @@ public final class KeyResolver {
         }
     }
 
-    /**
-     * Computes an eviction now, while the caller's tenant is known. It lists the namespaces, the key, and any plain eviction.
-     *
-     * @param key null for all entries under the caller's prefix
-     */
-    public Eviction eviction(@Nullable Object key) {
+    /** The eviction of one key under the caller's prefix. */
+    public Eviction evictionOf(Object key) {
+        String prefix = springFormat.prefix();
+        if (springFormat.mayBePattern(key)) {
+            return eviction(prefix, Eviction.ALL_KEYS, plainEviction(prefix, /* key= */ null));
+        }
+        List<Object> keys = StructuredKey.hasUnstableText(key)
+                ? Eviction.ALL_KEYS // an equal key may be stored under another text
+                : List.of(StructuredKey.of(key, textOf(prefix, key)));
+        return eviction(prefix, keys, plainEviction(prefix, key));
+    }
+
+    /** The eviction for {@code Cache.clear}, under the caller's prefix. */
+    public Eviction evictionOfAllKeys() {
         String prefix = springFormat.prefix();
         List<Namespace> namespaces = new ArrayList<>(List.of(Namespace.of(namespaceNameOf(prefix))));
-        if (key == null && matchesOtherPrefixes(prefix)) {
+        if (clearsOtherPrefixes(prefix)) {
             namespaces.addAll(evictionOfAllPrefixes().namespaces());
         }
-        boolean isPattern = key != null && springFormat.mayBePattern(key);
-        // If the key is a pattern or has no stable text, null keys clear the whole namespaces.
-        return new Eviction(
-                group,
-                springFormat.getName(),
-                namespaces,
-                key == null || isPattern || StructuredKey.hasUnstableText(key)
-                        ? null
-                        : List.of(StructuredKey.of(key, textOf(prefix, key))),
-                evictsPlain ? plainEviction(prefix, isPattern ? null : key) : null);
+        Runnable plainEviction = plainEviction(prefix, /* key= */ null);
+        return new Eviction(group, springFormat.getName(), namespaces, Eviction.ALL_KEYS, plainEviction);
     }
 
-    /** The eviction for keys whose plain entries the application deletes itself; null keys mean all under the prefix. */
-    public Eviction evictionOfDeleted(String prefix, @Nullable List<Object> keys) {
-        return new Eviction(group, springFormat.getName(), List.of(Namespace.of(namespaceNameOf(prefix))), keys, null);
+    /** The eviction of these keys, or of {@link Eviction#ALL_KEYS}, under one prefix. */
+    public Eviction eviction(String prefix, @Nullable List<Object> keys, @Nullable Runnable plainEviction) {
+        List<Namespace> namespaces = List.of(Namespace.of(namespaceNameOf(prefix)));
+        return new Eviction(group, springFormat.getName(), namespaces, keys, plainEviction);
     }
 
-    private Runnable plainEviction(String prefix, @Nullable Object key) {
-        // At the commit, the application's writer may no longer know the tenant.
+    /** Evicts the plain entry of a key, or all under the prefix if the key is null. Returns null if nobody reads plain entries. */
+    private @Nullable Runnable plainEviction(String prefix, @Nullable Object key) {
+        if (!evictsPlain) {
+            return null;
+        }
+        // Bypass a custom writer that changes keys: at the commit, it may no longer know the tenant.
         Runnable eviction = (springFormat.writerRewrites(prefix) ? springFormat : plainEvictions).prepareEviction(key);
         return isMigrating ? eviction : new BoundedEviction(eviction);
     }
 
-    /**
-     * A plain eviction with a short timeout, so that a writer does not wait for a failover. The ordinary cache repeats the eviction when
-     * Redis is back.
-     */
+    /** A plain eviction that does not wait for a failover. After its timeout, the ordinary cache repeats it when Redis is back. */
     private record BoundedEviction(Runnable eviction) implements Runnable {
         @Override
         public void run() {
@@ -260,38 +258,33 @@ public final class KeyResolver {
         return tail.equalsIgnoreCase(text) ? tail : text;
     }
 
-    /** Whether the pattern by which Spring clears this prefix has another wildcard, or covers the startup prefix. */
-    private boolean matchesOtherPrefixes(String prefix) {
+    /** Whether Spring's {@code PREFIX*} would match other prefixes too: it has a second wildcard, or covers the startup prefix. */
+    private boolean clearsOtherPrefixes(String prefix) {
         String pattern = new String(springFormat.redisKeyOf(prefix + "*"), StandardCharsets.ISO_8859_1);
         return PinnedKeyCache.hasWildcardPrefix(pattern)
                 || (startup.prefix().startsWith(prefix) && !startup.prefix().equals(prefix));
     }
 
-    private String stemOf(String prefix) {
-        String stem = StringUtils.trimTrailingCharacter(prefix, ':');
-        return stem.isBlank() ? springFormat.getName() : stem;
+    /** The prefix without its trailing colons, or the cache's name if that leaves nothing. */
+    private String baseNameOf(String prefix) {
+        String trimmed = StringUtils.trimTrailingCharacter(prefix, ':');
+        return trimmed.isBlank() ? springFormat.getName() : trimmed;
     }
 
     private String namespaceNameOf(String prefix) {
-        return stemOf(prefix) + Namespace.SUFFIX + serializerSuffix(prefix + "*");
+        return baseNameOf(prefix) + Namespace.SUFFIX + serializerSuffix(prefix + "*");
     }
 
-    /**
-     * The part of a prefix that its namespace's name omits, such as {@code ::} for {@code prices::}. If the name uses nothing of the
-     * prefix, this is the whole prefix, marked with {@code ^}.
-     */
+    /** What {@link #baseNameOf} omits: {@code ::} for {@code prices::}. If that is the whole prefix, it is marked with {@code ^}. */
     private static String separatorOf(String prefix) {
-        String stem = StringUtils.trimTrailingCharacter(prefix, ':');
-        return stem.isBlank() ? "^" + prefix : prefix.substring(stem.length());
+        String trimmed = StringUtils.trimTrailingCharacter(prefix, ':');
+        return trimmed.isBlank() ? "^" + prefix : prefix.substring(trimmed.length());
     }
 
-    /**
-     * Computes the variant, which is usually empty. Readers get only values stored with their own variant. It encodes three differences
-     * that Spring's key has and this cache's key lacks: a custom serializer's output, the prefix's separator, and trailing zeros of
-     * decimals.
-     */
+    /** Encodes what tells two keys apart in Spring but is lost in this cache's Redis key. Usually that is nothing. */
     private String variantOf(String prefix, Object key, String text) {
         String variant = serializerSuffix(prefix + text);
+        // The prefixes "prices:" and "prices::" have the same namespace name.
         if (!prefix.equals(startup.prefix()) && !separatorOf(prefix).equals(separatorOf(startup.prefix()))) {
             variant += " " + prefix;
         }
@@ -315,7 +308,7 @@ public final class KeyResolver {
      * {@code prices::acme:}.
      *
      * <p>The candidates are the startup prefix, and each leading part of this prefix that contains the cache's name and ends with a
-     * delimiter. Leading parts of the startup prefix are omitted, since {@link #eviction} clears all prefixes for them.
+     * delimiter. Leading parts of the startup prefix are omitted, since clearing one of them clears all prefixes anyway.
      */
     private List<String> parentsOf(String prefix) {
         List<String> parents = new ArrayList<>();
@@ -328,7 +321,7 @@ public final class KeyResolver {
         for (int end = 1; end < prefix.length(); end++) {
             if (isDelimiter(prefix.charAt(end - 1)) && !isDelimiter(prefix.charAt(end))) {
                 String shorter = prefix.substring(0, end);
-                if (shorter.contains(patternStem) && !startup.prefix().startsWith(shorter)) {
+                if (shorter.contains(patternLiteral) && !startup.prefix().startsWith(shorter)) {
                     parents.add(namespaceNameOf(shorter));
                 }
             }

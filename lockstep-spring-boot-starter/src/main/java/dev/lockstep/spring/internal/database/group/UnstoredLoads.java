@@ -15,8 +15,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells the user if most recent loads of one of a group's caches were not stored because of how the application runs them. Loads that had no right to fill
- * their key, as in an outage, do not count. Thread-safe.
+ * Explains a low hit rate that the application causes. It keeps the outcomes of each cache's last {@link #WINDOW} loads, and warns if more
+ * than half were not stored. Loads that had no claim anyway, as in an outage, do not count. Thread-safe.
  */
 public final class UnstoredLoads {
 
@@ -24,7 +24,7 @@ public final class UnstoredLoads {
 
     private static final int WINDOW = 20;
 
-    /** A pattern may cover a cache for each tenant. */
+    /** Bounds the memory, since a pattern may cover a cache for each tenant. */
     private static final int MAX_CACHES = 100;
 
     /** Why a loaded value was not stored. In the texts, {@code %s} stands for the prefix of the cache's properties. */
@@ -63,10 +63,7 @@ public final class UnstoredLoads {
         this.propertyPrefix = propertyPrefix;
     }
 
-    /**
-     * @param method null if the application uses the cache directly
-     * @param reason null if the value was stored
-     */
+    /** Records a load; a null reason means that its value was stored. A cache is tracked from its first unstored load on. */
     public void record(String cache, @Nullable BeanMethod method, @Nullable Reason reason) {
         RecentLoads recent = reason == null || byCache.size() >= MAX_CACHES
                 ? byCache.get(cache)
@@ -90,7 +87,7 @@ public final class UnstoredLoads {
         private final @Nullable Outcome[] outcomes = new Outcome[WINDOW];
 
         private int next;
-        private boolean noted;
+        private boolean loggedFirstUnstored;
         private boolean warned;
 
         RecentLoads(String cache) {
@@ -103,8 +100,8 @@ public final class UnstoredLoads {
             if (outcome == null || warned) {
                 return;
             }
-            if (!noted) {
-                noted = true;
+            if (!loggedFirstUnstored) {
+                loggedFirstUnstored = true;
                 log.info("The cache '{}' does not store some loaded values{}", cache, explain(outcome));
             }
             describe().ifPresent(text -> {
@@ -116,10 +113,12 @@ public final class UnstoredLoads {
         synchronized Optional<String> describe() {
             List<Outcome> unstored =
                     Arrays.stream(outcomes).filter(Objects::nonNull).toList();
+            if (unstored.size() <= WINDOW / 2) {
+                return Optional.empty();
+            }
             return unstored.stream()
-                    .filter(any -> unstored.size() > WINDOW / 2)
                     .max(Comparator.comparingInt(outcome -> Collections.frequency(unstored, outcome)))
-                    .map(usual -> "most of the recently loaded values were not stored" + explain(usual));
+                    .map(mostFrequent -> "most of the recently loaded values were not stored" + explain(mostFrequent));
         }
 
         private String explain(Outcome outcome) {

@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
  * may be cached, and applies evictions before a commit.
  *
  * <p>A value may be cached if it is committed data that the primary returned after the cache lookup. A {@link PrimaryCheck} accumulates
- * which servers have answered one load.
+ * which servers have answered one load. {@code JdbcSource} is the real implementation. The defaults are for an application without a
+ * DataSource, whose loads cannot be verified and so all count as cacheable.
  */
 public interface ValueSource extends AutoCloseable {
 
@@ -30,15 +31,16 @@ public interface ValueSource extends AutoCloseable {
     }
 
     /** The holder of the connection that Spring has bound to this thread, which a load may use; null if there is none. */
-    @Nullable
-    Object boundConnection();
+    default @Nullable Object boundConnection() {
+        return null;
+    }
 
     /** The open connections that this thread took outside of a load. Their use by a load is not reported. */
     default List<Connection> unwatchedConnections() {
         return List.of();
     }
 
-    /** Whether loads see the statements of the connection that Spring has bound to this thread; true if there is none. */
+    /** Whether a followed cache sees the SQL of the bound connection, and so which rows a load reads; true if none is bound. */
     default boolean recordsBoundConnection() {
         return true;
     }
@@ -49,27 +51,28 @@ public interface ValueSource extends AutoCloseable {
     }
 
     /** Whether the next query on this thread can see exactly what is committed now. Sends no query. */
-    boolean readsLatestCommitted();
+    default boolean readsLatestCommitted() {
+        return true;
+    }
 
     /** Whether the current transaction appears to have run no statement yet, and so has no snapshot. This connects a lazy connection. */
     default boolean isInIdleTransaction() {
         return false;
     }
 
-    /**
-     * Records that the current transaction has not read or written yet, so that its snapshot will be newer than the cache lookup. Returns
-     * whether that is so.
-     */
+    /** Returns whether the current transaction is idle. If so, tells the check that its snapshot will be newer than the cache lookup. */
     default boolean markIfIdle(PrimaryCheck check, boolean requiresDefaultSchema) {
         return false;
     }
 
     /**
-     * Whether a value loaded on this thread's bound connection may be cached; false if that is uncertain.
+     * Queries the bound connection's server, records it in the check, and returns whether a value loaded there may certainly be cached.
      *
      * @param predatesLookup whether the thread had the connection before the cache lookup
      */
-    boolean mayCacheFromBound(PrimaryCheck check, boolean predatesLookup);
+    default boolean mayCacheFromBound(PrimaryCheck check, boolean predatesLookup) {
+        return true;
+    }
 
     /** As {@link #mayCacheFromBound}, for a connection that Spring has not bound. */
     default boolean mayCacheFrom(PrimaryCheck check, Connection connection, boolean predatesLookup) {
@@ -96,22 +99,24 @@ public interface ValueSource extends AutoCloseable {
     }
 
     /** Whether Lockstep supports this database product, and so can query which server answers. Soon-equal caches also work without that. */
-    boolean supportsServerCheck();
+    default boolean supportsServerCheck() {
+        return false;
+    }
 
-    /** Whether the application may choose another server for a connection. */
-    boolean hasOtherServers();
+    /** Whether a routing DataSource or the JDBC driver may lead a connection to another server than the primary. */
+    default boolean hasOtherServers() {
+        return false;
+    }
 
     /** Whether a load on another thread is likely to go to a replica. */
     default boolean routesReadsToReplicas() {
         return false;
     }
 
-    /**
-     * Prepares caches for the commit of the current transaction.
-     *
-     * @return false if this thread is in no transaction of this source that could have changed anything
-     */
-    boolean beforeCommit(Changes changes) throws SQLException;
+    /** Locks and evicts the keys in the current transaction. Returns false if no transaction on this database could hold the locks. */
+    default boolean beforeCommit(Changes changes) throws SQLException {
+        return true;
+    }
 
     @Override
     void close();

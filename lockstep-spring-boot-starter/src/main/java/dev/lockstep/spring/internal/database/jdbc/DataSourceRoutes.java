@@ -14,17 +14,14 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 
 /**
  * Tracks the DataSources that may yield connections to a cache's database: the cache's DataSource, the routers and wrappers around it, and
- * the pools inside it.
+ * the pools inside it. These are <em>related</em> to the cache's: they reach one of the same DataSources through their fields.
  */
 public final class DataSourceRoutes {
 
     private final DataSource source;
     private final List<DataSource> delegates;
 
-    /**
-     * The set of DataSources that share a delegate with the cache's. Copied on write, and compared by identity, since a DataSource's hash
-     * code may change.
-     */
+    /** A set that is copied on write. It compares by identity, since a DataSource's hash code may change. */
     private volatile IdentityHashMap<DataSource, Boolean> related = new IdentityHashMap<>();
 
     private volatile boolean hasRouter;
@@ -41,7 +38,7 @@ public final class DataSourceRoutes {
         return Delegates.find(source, DataSource.class, DataSource.class);
     }
 
-    /** Registers a DataSource of the application if it shares a delegate with the cache's. */
+    /** Registers a DataSource of the application if it is related, and notes any router that it leads to. */
     @SuppressWarnings("ReferenceEquality")
     synchronized void add(DataSource candidate) {
         if (related.containsKey(candidate)) {
@@ -63,7 +60,7 @@ public final class DataSourceRoutes {
                 hasRouter = true;
             }
         }
-        if (!hasRouter && isSpringRouter(candidate)) {
+        if (!hasRouter && wrapsSpringRouter(candidate)) {
             hasRouter = true;
         }
         IdentityHashMap<DataSource, Boolean> copy = new IdentityHashMap<>(related);
@@ -91,7 +88,7 @@ public final class DataSourceRoutes {
         if (isBound(source)) {
             return source;
         }
-        return related.size() == 1
+        return related.size() == 1 // only the cache's own, which is the usual case
                 ? null
                 : related.keySet().stream()
                         .filter(DataSourceRoutes::isBound)
@@ -103,7 +100,8 @@ public final class DataSourceRoutes {
         return TransactionSynchronizationManager.getResource(source) instanceof ConnectionHolder;
     }
 
-    private static boolean isSpringRouter(DataSource source) {
+    /** Asks by JDBC's own unwrapping; true if that fails. A lazy proxy with a read-only DataSource counts as a router. */
+    private static boolean wrapsSpringRouter(DataSource source) {
         try {
             return source.isWrapperFor(AbstractRoutingDataSource.class)
                     || (source.isWrapperFor(LazyConnectionDataSourceProxy.class)

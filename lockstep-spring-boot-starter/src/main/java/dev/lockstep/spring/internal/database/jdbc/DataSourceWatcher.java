@@ -48,7 +48,8 @@ import org.springframework.util.ReflectionUtils;
  * answered a load. A replica's answer may be stale, and must not be cached.
  *
  * <p>Without a transaction, these frameworks return their connection before the method ends. So during a load, the proxy hands out
- * connection wrappers that check their server on {@code close()}.
+ * connection wrappers that check their server on {@code close()}. With {@code follow=auto}, a cache must also see each load's SQL, so this
+ * class makes loads bypass the shared caches of JPA and MyBatis.
  *
  * <p>The DataSource bean stays as it is, since Spring Boot reads its fields. Binding one connection to the whole method would be simpler,
  * but a transaction within the method would then wait for a second connection.
@@ -65,18 +66,16 @@ public final class DataSourceWatcher implements BeanPostProcessor {
     /** A JdbcClient has a NamedParameterJdbcTemplate, which has the JdbcTemplate. */
     private static final int MAX_TEMPLATE_DEPTH = 3;
 
-    /** The databases that have caches. The {@code routes} of each keep those of the added pools that may lead to it. */
+    /** The databases that have caches. Each is told about every pool, and its {@code routes} keep the pools that may lead to it. */
     private final List<JdbcSource> sources = new CopyOnWriteArrayList<>();
 
     /** The DataSources that have been wrapped. Guarded by this. */
     private final Set<DataSource> pools = Collections.newSetFromMap(new WeakHashMap<>());
 
     private final ConfigurableListableBeanFactory beans;
-
-    /** Whether a cache has {@code follow=auto}, whose loads must bypass the caches of JPA and MyBatis. */
     private final boolean followsAuto;
 
-    /** Why such a cache cannot be bypassed; null if all can. Guarded by this. */
+    /** Why a cache of JPA or MyBatis cannot be bypassed, and so may hide queries; null if there is no such cache. Guarded by this. */
     private @Nullable String hiddenReads;
 
     public DataSourceWatcher(ConfigurableListableBeanFactory beans, boolean followsAuto) {
@@ -113,7 +112,7 @@ public final class DataSourceWatcher implements BeanPostProcessor {
         }
         try {
             Connection connection = chain.get();
-            CachedCall.onConnectionRequested(true);
+            CachedCall.onConnectionRequested(/* served= */ true);
             return connection;
         } catch (SQLException e) {
             CachedCall.onConnectionRequested(sources.stream().anyMatch(JdbcSource::holdsConnection));
@@ -143,7 +142,7 @@ public final class DataSourceWatcher implements BeanPostProcessor {
     @Override
     public Object postProcessAfterInitialization(Object bean, String name) {
         Object target = AopProxyUtils.getSingletonTarget(bean);
-        watchTemplates(target == null ? bean : target, 0);
+        watchTemplates(target == null ? bean : target, /* depth= */ 0);
         if (JPA_PRESENT && followsAuto) {
             SharedCaches.check(bean, this::onHiddenReads);
         }
@@ -173,8 +172,7 @@ public final class DataSourceWatcher implements BeanPostProcessor {
     }
 
     private DataSource wrap(DataSource pool) {
-        // Spring handles these types specially, which a proxy would hide. Already wrapped pools are
-        // InfrastructureProxies.
+        // A proxy would hide these types, which Spring treats specially. The first includes the proxies made here.
         if (pool instanceof InfrastructureProxy
                 || pool instanceof SmartDataSource
                 || pool instanceof TransactionAwareDataSourceProxy) {
@@ -202,6 +200,7 @@ public final class DataSourceWatcher implements BeanPostProcessor {
         return AopUtils.invokeJoinpointUsingReflection(pool, call.getMethod(), call.getArguments());
     }
 
+    /** Whether a class proxy would work: it must intercept every method, and be free to return a plain {@code Connection}. */
     private static boolean canBeSubclassed(Class<?> type) {
         for (Method method : type.getMethods()) {
             Class<?> result = method.getReturnType();
@@ -216,7 +215,7 @@ public final class DataSourceWatcher implements BeanPostProcessor {
                 && !type.getModule().isNamed();
     }
 
-    /** Takes its connections from the proxy, but shows the application the DataSource itself. Not final, since aspects extend it. */
+    /** Replaces Spring Boot's JdbcTemplate. It uses the proxy, but shows the application the real pool. Not final: aspects extend it. */
     static class WatchedTemplate extends JdbcTemplate {
 
         private final DataSource pool;
@@ -281,7 +280,7 @@ public final class DataSourceWatcher implements BeanPostProcessor {
                 settings.setEnvironment(new Environment(
                         original.getId(), original.getTransactionFactory(), watch.wrap(original.getDataSource())));
                 if (watch.followsAuto) {
-                    MyBatisCacheBypass.install(settings, PendingLoad::autoLoads, watch::onHiddenReads);
+                    MyBatisCacheBypass.install(settings, PendingLoad::autoFollowLoads, watch::onHiddenReads);
                 }
             }
         }

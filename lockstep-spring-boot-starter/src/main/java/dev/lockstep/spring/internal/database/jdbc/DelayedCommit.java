@@ -31,7 +31,7 @@ public final class DelayedCommit implements InvocationHandler {
         this.target = target;
     }
 
-    /** Returns null if the commit of this connection cannot be intercepted. */
+    /** Puts the proxy into the router's connection, or returns the one that is there. Null if this is no connection of that library. */
     public static @Nullable DelayedCommit install(Connection transaction) {
         if (!transaction.getClass().getName().equals(ROUTER_CONNECTION_CLASS)) {
             return null;
@@ -53,9 +53,7 @@ public final class DelayedCommit implements InvocationHandler {
         return commit;
     }
 
-    /**
-     * Gives all connections of a transaction the longest delay, since the connection that changed the rows is unknown and may commit first.
-     */
+    /** Gives all connections of a transaction the longest delay, since any of them may have changed the rows, and may commit first. */
     public static void propagate(List<Connection> connections) {
         if (connections.size() > 1) {
             List<DelayedCommit> commits = connections.stream()

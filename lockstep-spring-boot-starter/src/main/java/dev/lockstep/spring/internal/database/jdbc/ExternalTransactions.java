@@ -32,10 +32,7 @@ public final class ExternalTransactions implements AutoCloseable {
     /** The error code of MySQL and MariaDB for a missing table privilege. */
     private static final int TABLE_ACCESS_DENIED = 1142;
 
-    /**
-     * Returns the current transaction ID of the dynamic-datasource library; null if the library is absent. Its transactions have no
-     * connection until their first statement.
-     */
+    /** The dynamic-datasource library's getter of the thread's transaction ID; null if the library is absent. */
     private static final @Nullable Method GET_XID_METHOD =
             findMethod("com.baomidou.dynamic.datasource.tx.TransactionContext", "getXID");
 
@@ -54,16 +51,17 @@ public final class ExternalTransactions implements AutoCloseable {
                 : null;
     }
 
+    /** Whether the thread is in a transaction of that library, which has no connection until its first statement. */
     public static boolean isRouterTransactionActive() {
         return GET_XID_METHOD != null && ReflectionUtils.invokeMethod(GET_XID_METHOD, null) != null;
     }
 
     /**
-     * Returns whether the keys are now locked and deleted. If not, the caller evicts them, and this class repeats that after any open
-     * transaction.
+     * Locks and deletes the keys in each external transaction of this thread, and returns whether any lock was taken. If not, the caller
+     * must evict them now. Whatever no lock protects is evicted again when those transactions have ended.
      */
     public boolean evict(Eviction eviction) {
-        List<Connection> transactions = currentTransactions();
+        List<Connection> transactions = collectTransactions();
         boolean locked = false;
         if (!eviction.group().isSoonEqual()) {
             for (Connection transaction : transactions) {
@@ -82,6 +80,7 @@ public final class ExternalTransactions implements AutoCloseable {
             return source.lockAndEvict(transaction, eviction.toChanges());
         } catch (SQLException e) {
             postCommitEvictions.add(transaction, eviction); // the application may commit all the same
+            // Do not fail a transaction that has failed already, or that works in another schema and may not lock.
             if (SQLSTATE_ABORTED.equals(e.getSQLState()) || isLockTableDeniedToOtherSchema(e, transaction)) {
                 return false;
             }
@@ -98,7 +97,8 @@ public final class ExternalTransactions implements AutoCloseable {
                 && !source.isDefaultSchema(transaction);
     }
 
-    private List<Connection> currentTransactions() {
+    /** The thread's open connections that are in an external transaction. First registers that of a router, which may still be unknown. */
+    private List<Connection> collectTransactions() {
         if (isRouterTransactionActive() && source.boundConnection() == null) {
             registerRoutedConnection();
         }
@@ -107,8 +107,7 @@ public final class ExternalTransactions implements AutoCloseable {
                     .filter(OpenConnections::isInTransaction)
                     .toList();
         }
-        // Here a connection without autocommit may be idle or suspended. Only those count that were already in a
-        // transaction when the DataSource handed them out.
+        // Here the pool or Spring may have turned autocommit off, so that is no sign of an external transaction.
         return source.openConnections.enlisted();
     }
 
@@ -116,7 +115,7 @@ public final class ExternalTransactions implements AutoCloseable {
         return source.boundConnection() != null || TransactionSynchronizationManager.isSynchronizationActive();
     }
 
-    /** Registers the connection of the routing DataSource's transaction, which may not have been requested or observed yet. */
+    /** Asks the router for a connection. If that stays open after {@code close()}, it is the transaction's, and is registered. */
     private void registerRoutedConnection() {
         DataSource router = source.routes.thirdPartyRouter();
         if (router == null) {

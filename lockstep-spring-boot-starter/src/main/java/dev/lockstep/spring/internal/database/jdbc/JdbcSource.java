@@ -23,6 +23,7 @@ import java.util.Locale;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
@@ -39,7 +40,8 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  * The JDBC database behind some caches. It keeps stale or uncommitted rows out of those caches, using the application's own connections.
  *
  * <p>For a load, it steers connections to the primary and decides whether the result may be cached; a {@link PrimaryCheck} does the
- * querying. For a write, it locks and evicts the changed keys before the commit.
+ * querying. For a write, it locks and evicts the changed keys before the commit. It may wrap a connection in two proxies: a
+ * {@link WatchedConnection} tells loads when it is used and closed, and a {@link RecordedConnection} shows its SQL to followed caches.
  */
 public final class JdbcSource implements ValueSource {
 
@@ -167,7 +169,7 @@ public final class JdbcSource implements ValueSource {
 
     @Override
     public boolean isInIdleTransaction() {
-        return testBoundConnection(newReplicaTolerantCheck()::mayBeIdle);
+        return onBoundConnection(newReplicaTolerantCheck()::mayBeIdle);
     }
 
     private PrimaryCheck newReplicaTolerantCheck() {
@@ -178,7 +180,7 @@ public final class JdbcSource implements ValueSource {
     public boolean markIfIdle(PrimaryCheck check, boolean requiresDefaultSchema) {
         return TransactionSynchronizationManager.isActualTransactionActive()
                 && boundConnectionCount() == 1
-                && testBoundConnection(connection ->
+                && onBoundConnection(connection ->
                         (!requiresDefaultSchema || isDefaultSchema(connection)) && check.markIfIdle(connection));
     }
 
@@ -191,15 +193,15 @@ public final class JdbcSource implements ValueSource {
 
     @Override
     public boolean mayCacheFromBound(PrimaryCheck check, boolean predatesLookup) {
-        return testBoundConnection(connection -> mayCacheFrom(check, connection, predatesLookup));
+        return onBoundConnection(connection -> mayCacheFrom(check, connection, predatesLookup));
     }
 
     private interface ConnectionTest<E extends Exception> {
         boolean test(Connection connection) throws E;
     }
 
-    /** False if Spring has bound no connection to this thread. */
-    private <E extends Exception> boolean testBoundConnection(ConnectionTest<E> test) throws E {
+    /** Runs the test or action on the connection that Spring has bound to this thread; false if there is none. */
+    private <E extends Exception> boolean onBoundConnection(ConnectionTest<E> test) throws E {
         DataSource bound = routes.boundDataSource();
         if (bound == null) {
             return false;
@@ -273,9 +275,9 @@ public final class JdbcSource implements ValueSource {
 
     @Override
     public boolean isInStaleExternalTransaction() {
-        return supported
-                && openConnections.enlisted().stream()
-                        .anyMatch(connection -> !mayCacheFrom(newReplicaTolerantCheck(), connection, true));
+        Predicate<Connection> isStale =
+                connection -> !mayCacheFrom(newReplicaTolerantCheck(), connection, /* predatesLookup= */ true);
+        return supported && openConnections.enlisted().stream().anyMatch(isStale);
     }
 
     private void forEachLoad(Consumer<PendingLoad> action) {
@@ -291,15 +293,10 @@ public final class JdbcSource implements ValueSource {
         Connection get() throws Throwable;
     }
 
-    /**
-     * Takes connections from the pool until one leads to an acceptable server.
-     *
-     * <p>The connection is normally watched only during a load, since pools recognize their connections by class and identity. Behind a
-     * read/write-splitting database proxy all connections are watched, since a later load may use them.
-     */
+    /** Takes a connection from a pool that may lead to this database, and wraps it as far as loads need that. */
     Connection acquire(ConnectionSupplier pool) throws Throwable {
         Connection connection = acquireChecked(pool);
-        return recordsAllConnections || !PendingLoad.verifiedLoads().isEmpty()
+        return recordsAllConnections || !PendingLoad.recordedLoads().isEmpty()
                 ? RecordedConnection.wrap(connection, this)
                 : connection;
     }
@@ -317,19 +314,20 @@ public final class JdbcSource implements ValueSource {
         }
         Connection connection = DataSourceUtils.getConnection(bound);
         DataSourceUtils.releaseConnection(connection, bound);
-        return RecordedConnection.unwrap(connection) != connection;
+        return RecordedConnection.unwrap(connection) != connection; // only a recorded one has something to unwrap
     }
 
+    /** Takes connections from the pool until one leads to an acceptable server. */
     private Connection acquireChecked(ConnectionSupplier pool) throws Throwable {
         PrimaryCheck check = currentCheck();
         boolean inRouterTransaction = ExternalTransactions.isRouterTransactionActive();
         while (true) {
             Connection connection = pool.get();
-            // Always wrap Spring's connection proxies. They hide the pool's object anyway, and a check would connect a
-            // lazy one.
+            // Always watch Spring's proxies: they hide the pool's object anyway, and a check would connect a lazy one.
             if (isProxyOfSpring(connection)) {
-                return WatchedConnection.wrap(connection, this, inRouterTransaction);
+                return WatchedConnection.wrap(connection, this, /* enlisted= */ inRouterTransaction);
             }
+            // Without autocommit it is in an external transaction, unless JTA or the pool's default may be the cause.
             boolean enlisted =
                     !jta && (defaultAutocommit || inRouterTransaction) && OpenConnections.isInTransaction(connection);
             if (isOtherProduct(connection)) {
@@ -337,20 +335,27 @@ public final class JdbcSource implements ValueSource {
                 openConnections.add(connection, /* isWatched= */ false, enlisted);
                 return connection;
             }
-            // discards() aborts a connection that leads to the wrong server; the loop then takes another.
-            if (enlisted || !mayRunCheckQuery() || !check.discards(connection)) {
-                boolean watched = CachedCall.isLoading() || check.isBehindProxy();
-                openConnections.add(connection, watched, enlisted);
-                if (enlisted) {
-                    // If the transaction's commit must wait for in-process caches to drop evicted keys, this
-                    // connection must wait too.
-                    DelayedCommit.propagate(openConnections.enlisted());
-                } else if (hasBoundConnection()) {
-                    forEachLoad(load -> load.addConnectionToCheck(connection));
-                }
-                return watched ? WatchedConnection.wrap(connection, this, enlisted) : connection;
+            // discards() aborts a connection that leads to the wrong server.
+            boolean wasAborted = !enlisted && mayRunCheckQuery() && check.discards(connection);
+            if (!wasAborted) {
+                return register(connection, check, enlisted);
             }
         }
+    }
+
+    /**
+     * Records an accepted connection, and returns what the application gets. It is watched only during a load, since pools recognize their
+     * connections by class and identity. Behind a read/write-splitting proxy all are watched, since a later load may use them.
+     */
+    private Connection register(Connection connection, PrimaryCheck check, boolean enlisted) {
+        boolean watched = CachedCall.isLoading() || check.isBehindProxy();
+        openConnections.add(connection, watched, enlisted);
+        if (enlisted) {
+            DelayedCommit.propagate(openConnections.enlisted()); // its commit must wait for near caches, too
+        } else if (hasBoundConnection()) {
+            forEachLoad(load -> load.addConnectionToCheck(connection));
+        }
+        return watched ? WatchedConnection.wrap(connection, this, enlisted) : connection;
     }
 
     /**
@@ -399,6 +404,7 @@ public final class JdbcSource implements ValueSource {
         return supported;
     }
 
+    /** The driver and Spring's routers are assumed to split reads from writes; a third-party router is not. */
     @Override
     public boolean routesReadsToReplicas() {
         return driverRoutes || (routes.hasRouter() && routes.thirdPartyRouter() == null);
@@ -411,7 +417,7 @@ public final class JdbcSource implements ValueSource {
 
     @Override
     public boolean beforeCommit(Changes changes) throws SQLException {
-        return testBoundConnection(connection -> lockAndEvict(connection, changes));
+        return onBoundConnection(connection -> lockAndEvict(connection, changes));
     }
 
     /**
@@ -422,9 +428,8 @@ public final class JdbcSource implements ValueSource {
         if (connection.getAutoCommit() || connection.isReadOnly() || isRoutedElsewhere(connection)) {
             return false;
         }
-        // A commit must wait until in-process caches have dropped the keys, and beforeCommit() waits right away. In a
-        // transaction of the dynamic-datasource library, install() intercepts the commit instead, so that several
-        // evictions share one wait.
+        // The commit must wait until near caches have dropped the keys. beforeCommit() waits right away. If the commit
+        // can be intercepted, it is delayed instead, so that several evictions share one wait.
         DelayedCommit commit = DelayedCommit.install(connection);
         if (commit == null) {
             changes.beforeCommit(connection);
@@ -447,7 +452,7 @@ public final class JdbcSource implements ValueSource {
         // mayKeep() queries the server, which sets outcome().
         return isOtherProduct(connection)
                 || (!check.isKnownAtPrimary(connection)
-                        && !check.mayKeep(connection, false)
+                        && !check.mayKeep(connection, /* predatesLookup= */ false)
                         && check.outcome() == PrimaryCheck.Outcome.CHOSEN_REPLICA);
     }
 

@@ -9,10 +9,7 @@ import java.sql.Statement;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A JDBC connection proxy that shows its statements to the thread's verified loads. A statement that is created outside of such a load is
- * not wrapped.
- */
+/** A JDBC connection proxy that shows its SQL to the thread's loads of followed caches. Other statements are not wrapped. */
 record RecordedConnection(Connection connection, JdbcSource source) implements InvocationHandler {
 
     /** These affect what later statements read, or whether they can be seen. */
@@ -36,7 +33,7 @@ record RecordedConnection(Connection connection, JdbcSource source) implements I
         if (Statement.class.isAssignableFrom(method.getReturnType())
                 || OTHER_RECORDED_METHODS.contains(method.getName())) {
             String hiddenReads = source.hiddenReads;
-            for (PendingLoad load : PendingLoad.verifiedLoads()) {
+            for (PendingLoad load : PendingLoad.recordedLoads()) {
                 if (hiddenReads != null) {
                     load.markUnobserved(hiddenReads);
                 }

@@ -17,6 +17,7 @@ final class RepeatedEvictions implements AutoCloseable {
 
     private static final long POLL_MILLIS = 5;
 
+    /** These are not registered with Spring; they only collect the evictions. */
     private final IdentityHashMap<Connection, TransactionChanges> changesByTransaction = new IdentityHashMap<>();
 
     synchronized void add(Connection transaction, Eviction eviction) {

@@ -21,7 +21,7 @@ final class SharedCaches {
     /** Call it before the bean is initialized. Other providers ignore Hibernate's setting. */
     static void bypass(Object bean) {
         if (bean instanceof LocalContainerEntityManagerFactoryBean factory) {
-            BooleanSupplier isLoading = () -> !PendingLoad.autoLoads().isEmpty();
+            BooleanSupplier isLoading = () -> !PendingLoad.autoFollowLoads().isEmpty();
             factory.getJpaPropertyMap().put(HibernateCacheBypass.SETTING, isLoading);
         }
     }

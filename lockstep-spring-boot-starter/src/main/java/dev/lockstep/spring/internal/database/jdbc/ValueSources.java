@@ -31,12 +31,13 @@ public final class ValueSources implements AutoCloseable {
     public static final String BEAN = "lockstepDatabaseCaches";
 
     private static final String HIKARI_POOL_SIZE = "maximumPoolSize";
+    private static final String NO_DATA_SOURCE_KEY = "none";
 
     private final ConfigurableListableBeanFactory beans;
     private final Follow followSettings;
 
     private final ExtendedManagers managers;
-    /** Keyed by DataSource. The source of an application without a DataSource has {@code this} as its key. */
+    /** Keyed by DataSource, or by {@link #NO_DATA_SOURCE_KEY}. */
     private final Map<Object, ValueSource> openSources = new HashMap<>();
     /** Kept across failed attempts to reach a database, since each instance remembers that its startup check of Redis has passed. */
     private final Map<DataSource, CachedDatabase> cachedDatabases = new HashMap<>();
@@ -67,7 +68,7 @@ public final class ValueSources implements AutoCloseable {
         }
     }
 
-    /** Adds a line to a message that names a follower property, if the group's DataSource has or may need its own. */
+    /** If an error names {@code lockstep.follow.*} and there may be several DataSources, adds how to set that for just this one. */
     public String withFollowHint(CacheGroup group, String message) {
         String name = dataSourceNameOf(group);
         boolean applies =
@@ -77,6 +78,7 @@ public final class ValueSources implements AutoCloseable {
                 : message;
     }
 
+    /** The source of the group's DataSource. Each call also checks and applies what this group's settings need of the shared source. */
     public synchronized ValueSource getOrOpen(CacheGroup group) throws SQLException {
         if (closed) {
             throw new IllegalStateException(
@@ -85,10 +87,10 @@ public final class ValueSources implements AutoCloseable {
         String[] beanNames = dataSourceNames();
         // Soon-equal caches need neither a database nor Redis's replication IDs.
         if (beanNames.length == 0 && group.isSoonEqual()) {
-            ValueSource nonJdbc = openSources.get(this);
+            ValueSource nonJdbc = openSources.get(NO_DATA_SOURCE_KEY);
             if (nonJdbc == null) {
                 nonJdbc = new NonJdbcSource(CachedDatabase.of(lockstep(), NonJdbcSource.NO_DATA_SOURCE));
-                openSources.put(this, nonJdbc);
+                openSources.put(NO_DATA_SOURCE_KEY, nonJdbc);
             }
             return nonJdbc;
         }
@@ -97,19 +99,7 @@ public final class ValueSources implements AutoCloseable {
             throw new IllegalStateException(missingDataSourceMessage(group, beanNames));
         }
         DataSource dataSource = JdbcSource.unwrapTransactionAware(beans.getBean(name, DataSource.class));
-        FollowedDataSource follow = FollowSettings.of(followSettings, name);
-        CachedDatabase cachedDatabase = cachedDatabases.computeIfAbsent(
-                dataSource,
-                any -> CachedDatabase.of(lockstep(), any)
-                        .followAs(follow.url(), follow.username(), follow.password())
-                        .maxSlotWalBytes(followSettings.maxSlotWalSize().toBytes()));
-        if (group.settings.followsAuto()) {
-            try {
-                cachedDatabase.followTables(String.join(",", follow.tables()));
-            } catch (IllegalArgumentException e) {
-                throw new IllegalStateException(withFollowHint(group, "lockstep.follow.tables: " + e.getMessage()), e);
-            }
-        }
+        CachedDatabase cachedDatabase = configureDatabase(group, dataSource, FollowSettings.of(followSettings, name));
         if (!group.isSoonEqual()) {
             requireSecondConnection(group, dataSource);
             // Fails if Redis reports no replication IDs, as with some proxies and managed services.
@@ -131,7 +121,23 @@ public final class ValueSources implements AutoCloseable {
         return valueSource;
     }
 
-    /** Otherwise each query of the application would end with the pool's timeout, which does not name the cause. */
+    private CachedDatabase configureDatabase(CacheGroup group, DataSource dataSource, FollowedDataSource follow) {
+        CachedDatabase cachedDatabase = cachedDatabases.computeIfAbsent(
+                dataSource,
+                any -> CachedDatabase.of(lockstep(), any)
+                        .followAs(follow.url(), follow.username(), follow.password())
+                        .maxSlotWalBytes(followSettings.maxSlotWalSize().toBytes()));
+        if (group.settings.followsAuto()) {
+            try {
+                cachedDatabase.followTables(String.join(",", follow.tables()));
+            } catch (IllegalArgumentException e) {
+                throw new IllegalStateException(withFollowHint(group, "lockstep.follow.tables: " + e.getMessage()), e);
+            }
+        }
+        return cachedDatabase;
+    }
+
+    /** With a pool of one, each query of the application would end with the pool's timeout, which does not name the cause. */
     private static void requireSecondConnection(CacheGroup group, DataSource dataSource) {
         BeanWrapper pool = new BeanWrapperImpl(dataSource);
         if (pool.isReadableProperty(HIKARI_POOL_SIZE)

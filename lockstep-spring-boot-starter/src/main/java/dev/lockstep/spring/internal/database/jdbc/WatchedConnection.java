@@ -21,6 +21,7 @@ import org.springframework.util.ClassUtils;
  */
 final class WatchedConnection implements InvocationHandler {
 
+    /** All interfaces of a class that a proxy can implement, so that casts to a driver's interfaces keep working. */
     private static final ClassValue<Class<?>[]> INTERFACES = new ClassValue<>() {
         @Override
         protected Class<?>[] computeValue(Class<?> type) {
@@ -30,7 +31,7 @@ final class WatchedConnection implements InvocationHandler {
         }
     };
 
-    /** Before these, a transaction that Lockstep began to pin the load to the primary is ended, so that the application never sees it. */
+    /** A load may begin a transaction to keep its statements on the primary. It ends before these methods, which would reveal it. */
     private static final Set<String> TRANSACTION_METHODS =
             Set.of("getAutoCommit", "setAutoCommit", "setReadOnly", "setTransactionIsolation");
 
@@ -40,7 +41,7 @@ final class WatchedConnection implements InvocationHandler {
     /** Whether its transaction began before it was handed out, and outlasts {@code close()}. */
     private final boolean enlisted;
 
-    private boolean used;
+    private boolean hasCreatedStatement;
 
     private WatchedConnection(Connection connection, JdbcSource source, boolean enlisted) {
         this.enlisted = enlisted;
@@ -52,6 +53,7 @@ final class WatchedConnection implements InvocationHandler {
         return proxy(connection, Connection.class, new WatchedConnection(connection, source, enlisted));
     }
 
+    /** A proxy with the target's interfaces; the target itself if these do not include the required one. */
     static <T> T proxy(T target, Class<T> interfaceType, InvocationHandler handler) {
         Class<?> type = target.getClass();
         Object watched = Proxy.newProxyInstance(type.getClassLoader(), INTERFACES.get(type), handler);
@@ -70,15 +72,14 @@ final class WatchedConnection implements InvocationHandler {
     @Override
     public @Nullable Object invoke(Object proxy, Method method, Object[] arguments) throws Throwable {
         if (Statement.class.isAssignableFrom(method.getReturnType())) {
-            used = true;
+            hasCreatedStatement = true;
             reportSql(arguments);
             CachedCall.forEachLoad(load -> load.onStatement(source, connection, enlisted));
             if (method.getName().equals("createStatement") && ManualLoad.isPending()) {
-                return wrapStatement((Statement)
-                        Objects.requireNonNull(AopUtils.invokeJoinpointUsingReflection(connection, method, arguments)));
+                return wrapStatement((Statement) Objects.requireNonNull(forward(proxy, connection, method, arguments)));
             }
-        } else if (used && method.getName().equals("close")) {
-            used = false;
+        } else if (hasCreatedStatement && method.getName().equals("close")) {
+            hasCreatedStatement = false;
             CachedCall.forEachLoad(load -> load.onConnectionClosing(connection));
             if (!enlisted) {
                 source.onConnectionReturned(connection);
@@ -89,18 +90,17 @@ final class WatchedConnection implements InvocationHandler {
         return forward(proxy, connection, method, arguments);
     }
 
-    /** A plain statement gets its SQL later. */
-    @SuppressWarnings("ReferenceEquality")
+    /** A statement that is not prepared gets its SQL only when it is executed, so it needs a proxy of its own to report that. */
     private static Statement wrapStatement(Statement statement) {
         return proxy(statement, Statement.class, (proxy, method, arguments) -> {
-            if (method.getName().equals("equals")) {
-                return proxy == arguments[0];
+            if (!method.getName().equals("equals")) {
+                reportSql(arguments);
             }
-            reportSql(arguments);
-            return AopUtils.invokeJoinpointUsingReflection(statement, method, arguments);
+            return forward(proxy, statement, method, arguments);
         });
     }
 
+    /** Lets the thread's manual loads see the SQL, since a statement that may write ends them. */
     private static void reportSql(Object @Nullable [] arguments) {
         if (arguments != null && arguments[0] instanceof String sql) {
             ManualLoad.beforeStatement(sql);

@@ -28,6 +28,7 @@ public final class SpringCacheFormat extends RedisCache implements ValueCodec<Ob
     /** Reveals how the application's custom writer changes keys and values; null with Spring's writer. */
     private final @Nullable WriterProbe probe;
 
+    /** Null until the probe has determined it. */
     private volatile @Nullable Boolean writerTransformsValues;
 
     public SpringCacheFormat(CacheDefinition definition) {
@@ -56,8 +57,8 @@ public final class SpringCacheFormat extends RedisCache implements ValueCodec<Ob
         if (probe == null) {
             return false;
         }
-        // Null means that the writer does not read by a plain GET.
-        if (probe.redisKey(serializeCacheKey(prefix())) == null) {
+        boolean readsByPlainGet = probe.redisKey(serializeCacheKey(prefix())) != null;
+        if (!readsByPlainGet) {
             return true;
         }
         Boolean transforms = writerTransformsValues;
@@ -86,37 +87,33 @@ public final class SpringCacheFormat extends RedisCache implements ValueCodec<Ob
         return Arrays.equals(encode(cached), encode(decode(encode(loaded))));
     }
 
+    /** The TTL that Spring would give this value, which may differ with {@code sync = true}. No TTL becomes {@link #MAX_EXPIRY}. */
     public Duration expiryOf(Object key, @Nullable Object value, boolean synchronizedLoad) {
         Duration expiry =
                 synchronizedLoad ? Expiries.ofSynchronizedLoad(this, key, value) : Expiries.of(this, key, value);
         return expiry.isZero() || expiry.compareTo(MAX_EXPIRY) > 0 ? MAX_EXPIRY : expiry;
     }
 
-    /**
-     * The configured TTL if it is fixed; otherwise the maximum. Does not call a custom TTL function, which may need a real key, a value or
-     * a tenant.
-     */
+    /** The configured TTL if it is fixed, else the maximum. Never calls a custom TTL function, which may need a real key or a tenant. */
     public Duration maxExpiry() {
-        boolean fixed = RedisCacheWriter.TtlFunction.persistent()
-                .getClass()
-                .isInstance(getCacheConfiguration().getTtlFunction());
-        return fixed ? expiryOf(getName(), null, false) : MAX_EXPIRY;
+        Class<?> fixedTtlClass = RedisCacheWriter.TtlFunction.persistent().getClass(); // Spring's is not public
+        boolean isFixed = fixedTtlClass.isInstance(getCacheConfiguration().getTtlFunction());
+        return isFixed ? expiryOf(getName(), /* value= */ null, /* synchronizedLoad= */ false) : MAX_EXPIRY;
     }
 
-    /**
-     * Computes the Redis key now, while the thread's tenant is known, and returns an action that evicts it. A null key clears the cache.
-     */
+    /** Computes the Redis key now, while the tenant is known, and returns an action that evicts it. A null key clears the cache. */
     @Override
     public Runnable prepareEviction(@Nullable Object key) {
-        return new PlainEviction(
-                this, ByteBuffer.wrap(redisKeyOf(createCacheKey(key == null ? "*" : key))), key == null);
+        byte[] redisKey = redisKeyOf(createCacheKey(key == null ? "*" : key));
+        return new PlainEviction(this, ByteBuffer.wrap(redisKey), /* isPattern= */ key == null);
     }
 
+    /** A record with a ByteBuffer, so that evictions of the same key are equal, and a transaction runs only one of them. */
     private record PlainEviction(RedisCache cache, ByteBuffer redisKey, boolean isPattern) implements Runnable {
         @Override
         public void run() {
             PinnedKeyCache pinned = new PinnedKeyCache(cache, ByteUtils.getBytes(redisKey));
-            CacheWrite.deletion(null).run(isPattern ? pinned::clear : pinned::evictPinnedKey);
+            CacheWrite.deletion(/* filter= */ null).run(isPattern ? pinned::clear : pinned::evictPinnedKey);
         }
     }
 

@@ -18,9 +18,10 @@ import org.springframework.dao.DataAccessResourceFailureException;
  * that. Nested calls form a stack.
  *
  * <p>Each miss adds a {@link PendingLoad}, and the matching put takes it out again. Loads that start at the application's own
- * {@code Cache.get} belong to no call; {@link ManualLoad} keeps those per thread.
+ * {@code Cache.get} belong to no call; {@link ManualLoad} keeps those per thread. A call also records whether its method reached the
+ * database, committed or failed. That decides which evictions must be made or repeated at its end.
  *
- * <p>Used by the calling thread, and by the thread that completes an asynchronous result.
+ * <p>The calling thread uses it, and so does the thread that completes an asynchronous result.
  */
 public final class CachedCall {
 
@@ -32,7 +33,7 @@ public final class CachedCall {
     /** What the method or the loader gets from its caller. */
     private final @Nullable Object[] arguments;
 
-    private final boolean readOnly;
+    private final boolean putsLoadedValues;
     private final boolean requiresNew;
     /** The cache misses of this call whose values have not been stored yet. */
     private final List<PendingLoad> loads = new ArrayList<>(1);
@@ -41,8 +42,8 @@ public final class CachedCall {
     /** Identifies the last eviction that threw during this call; null if none did. */
     private @Nullable Object failedEviction;
 
-    /** When no process can return the values that this call has evicted; null if there is nothing to wait for. */
-    private @Nullable Long evictedAtNanos;
+    /** When the near caches of all processes will have dropped what this call has evicted; null if there is nothing to wait for. */
+    private @Nullable Long nearCachesClearAtNanos;
 
     private boolean hadConnection;
     private boolean lackedConnection;
@@ -60,24 +61,24 @@ public final class CachedCall {
             @Nullable CachedCall outer,
             @Nullable BeanMethod method,
             @Nullable Object[] arguments,
-            boolean readOnly,
+            boolean putsLoadedValues,
             boolean requiresNew) {
         this.method = method;
         this.arguments = arguments;
         this.outer = outer;
-        this.readOnly = readOnly;
+        this.putsLoadedValues = putsLoadedValues;
         this.requiresNew = requiresNew;
     }
 
     /**
      * Begins the call of an annotated method.
      *
-     * @param readOnly whether a put stores a loaded value, as opposed to a {@code @CachePut}
+     * @param putsLoadedValues whether a put stores a loaded value, as opposed to a {@code @CachePut}
      * @param requiresNew whether the method suspends the current transaction for one of its own
      */
     public static CachedCall begin(
-            @Nullable BeanMethod method, @Nullable Object[] arguments, boolean readOnly, boolean requiresNew) {
-        CachedCall call = new CachedCall(CURRENT.get(), method, arguments, readOnly, requiresNew);
+            @Nullable BeanMethod method, @Nullable Object[] arguments, boolean putsLoadedValues, boolean requiresNew) {
+        CachedCall call = new CachedCall(CURRENT.get(), method, arguments, putsLoadedValues, requiresNew);
         CURRENT.set(call);
         return call;
     }
@@ -86,10 +87,11 @@ public final class CachedCall {
     public static CachedCall beginLoading(Object key, Object loader) {
         CachedCall enclosing = current();
         if (enclosing == null) {
-            return begin(null, new Object[] {key, loader}, true, false);
+            Object[] inputs = {key, loader}; // in place of arguments, these are searched for old JPA entities
+            return begin(/* method= */ null, inputs, /* putsLoadedValues= */ true, /* requiresNew= */ false);
         }
         enclosing.awaitEvictions();
-        return begin(enclosing.method, enclosing.arguments, true, enclosing.requiresNew);
+        return begin(enclosing.method, enclosing.arguments, /* putsLoadedValues= */ true, enclosing.requiresNew);
     }
 
     public void end() {
@@ -102,18 +104,19 @@ public final class CachedCall {
         awaitEvictions();
     }
 
-    /** Makes the call wait this long from now before it reads a cache, runs its method or returns. Its evictions thus share one wait. */
+    /** Notes that near caches need this long to drop an evicted key. {@link #awaitEvictions} then waits once for all such evictions. */
     public void delayBy(Duration wait) {
         long nowNanos = System.nanoTime();
-        if (evictedAtNanos == null || nowNanos + wait.toNanos() - evictedAtNanos > 0) {
-            evictedAtNanos = nowNanos + wait.toNanos();
+        if (nearCachesClearAtNanos == null || nowNanos + wait.toNanos() - nearCachesClearAtNanos > 0) {
+            nearCachesClearAtNanos = nowNanos + wait.toNanos();
         }
     }
 
+    /** Waits for near caches. Call it before the call reads a cache, runs its method or returns. */
     public void awaitEvictions() {
-        if (evictedAtNanos != null) {
-            Waits.sleepUninterruptibly(evictedAtNanos - System.nanoTime());
-            evictedAtNanos = null;
+        if (nearCachesClearAtNanos != null) {
+            Waits.sleepUninterruptibly(nearCachesClearAtNanos - System.nanoTime());
+            nearCachesClearAtNanos = null;
         }
     }
 
@@ -184,7 +187,7 @@ public final class CachedCall {
             } catch (DataAccessResourceFailureException e) {
                 throw e; // no retry: a nested load may already have searched the pool for a connection to the primary
             } catch (Throwable e) {
-                if (call.needsAnotherRun(true)) {
+                if (call.endRun(/* failed= */ true)) {
                     continue;
                 }
                 throw e;
@@ -192,17 +195,19 @@ public final class CachedCall {
                 call.inMethodBody = false;
                 call.hasRun = true;
             }
-            if (!call.needsAnotherRun(false)) {
+            boolean mustRunAgain = call.endRun(/* failed= */ false);
+            if (!mustRunAgain) {
                 return result;
             }
         }
     }
 
-    private boolean needsAnotherRun(boolean failed) {
+    /** Has each load check the run that has ended. If one demands another run, restarts all and returns true. */
+    private boolean endRun(boolean failed) {
         List<PendingLoad> all = loads();
         boolean again = false;
         for (PendingLoad load : all) {
-            again |= load.needsAnotherRun(failed);
+            again |= load.endRun(failed);
         }
         if (again) {
             all.forEach(PendingLoad::restart);
@@ -223,8 +228,8 @@ public final class CachedCall {
         return arguments;
     }
 
-    public boolean isReadOnly() {
-        return readOnly;
+    public boolean putsLoadedValues() {
+        return putsLoadedValues;
     }
 
     public boolean requiresNewTransaction() {
@@ -266,7 +271,7 @@ public final class CachedCall {
         return running;
     }
 
-    /** Visits every load of this thread. */
+    /** Visits every load of this thread, manual ones too. A thread that only completes another thread's call skips that call's loads. */
     public static void forEachLoad(Consumer<PendingLoad> action) {
         for (CachedCall call = CURRENT.get();
                 call != null && call.thread == Thread.currentThread();
@@ -313,12 +318,9 @@ public final class CachedCall {
         loads.add(load);
     }
 
-    /**
-     * Records a miss for which no load is tracked, so that the put of an asynchronous result is still treated as a loaded value and not as
-     * a change.
-     */
+    /** Records a miss that starts no load. The call then stays open for an asynchronous result, whose put would otherwise evict. */
     public synchronized void expectPut() {
-        expectsPut = readOnly;
+        expectsPut = putsLoadedValues;
     }
 
     /** Removes and returns the load of this key; null if there is none. */
@@ -345,7 +347,7 @@ public final class CachedCall {
     /** Wraps an asynchronous result, so that the code that later puts it into a cache runs within this call. */
     public static @Nullable Object propagateToAsyncResult(@Nullable Object result) {
         CachedCall call = CURRENT.get();
-        if (call == null || !(result instanceof CompletableFuture<?> future) || !call.retain()) {
+        if (call == null || !(result instanceof CompletableFuture<?> future) || !call.tryRetain()) {
             return result;
         }
         call.async = true;
@@ -367,8 +369,8 @@ public final class CachedCall {
         return wrapped;
     }
 
-    /** Keeps the call open for an asynchronous result. Returns false, and does nothing, if no value is being loaded. */
-    private synchronized boolean retain() {
+    /** Keeps the call open for an asynchronous result. Returns false, and does nothing, if no put will follow. */
+    private synchronized boolean tryRetain() {
         if (loads.isEmpty() && !expectsPut) {
             return false;
         }

@@ -18,6 +18,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  */
 public final class LoadConnections {
 
+    /** The transaction in which the load runs. */
     private enum Transaction {
         NONE,
         /** A new one for each run. */
@@ -40,7 +41,7 @@ public final class LoadConnections {
     /** Connections on which the check began a transaction, to make a proxy route them to the primary. */
     private final Set<Connection> pinnedConnections = Collections.newSetFromMap(new IdentityHashMap<>(2));
 
-    private boolean discarded;
+    private boolean usedWrongServer;
     private boolean retriedWhenUnsure;
 
     /** @param requiresNew whether the load suspends the caller's transaction for one of its own */
@@ -60,17 +61,14 @@ public final class LoadConnections {
         return TransactionSynchronizationManager.isActualTransactionActive() ? Transaction.CALLERS : Transaction.NONE;
     }
 
-    /**
-     * Call before each statement. Behind a read/write-splitting proxy, this turns autocommit off, so that the statement goes to the
-     * primary.
-     */
-    void prepare(Connection connection) {
+    /** Call it before each statement. Behind a read/write-splitting proxy, it begins a transaction, which goes to the primary. */
+    void pinIfBehindProxy(Connection connection) {
         if (check.prepare(connection)) {
             pinnedConnections.add(connection);
         }
     }
 
-    /** Commits the transaction that {@code prepare} began on this connection, if any, by restoring autocommit. */
+    /** Commits the transaction that {@link #pinIfBehindProxy} began on this connection, if any, by restoring autocommit. */
     public void release(Connection connection) {
         if (pinnedConnections.remove(connection)) {
             try {
@@ -86,25 +84,25 @@ public final class LoadConnections {
     }
 
     /** Checks a connection that the thread held before the load, if it should lead to the primary but is not known to. */
-    void checkIfUnverified(Connection held) {
-        if (requiresPrimary && !routed && !check.isKnownAtPrimary(held)) {
+    void checkIfUnverified(Connection connection) {
+        if (requiresPrimary && !routed && !check.isKnownAtPrimary(connection)) {
             // Called for its side effect: it records the connection's server in check.outcome().
-            check.mayKeep(held, /* predatesLookup= */ false);
+            check.mayKeep(connection, /* predatesLookup= */ false);
         }
     }
 
     /** Records that a connection was aborted after the load had used it, since it led to the wrong server. */
     public void onDiscarded() {
-        discarded = true;
+        usedWrongServer = true;
     }
 
     /**
-     * Whether the cached method must run again. Call it after the method has ended and its connections were checked.
+     * Returns whether the method must run again, and otherwise counts any replica's answer. Call it after the connections were checked.
      *
      * @param failed whether the method threw; the cause may be a row that a replica lacks
      * @throws DataAccessResourceFailureException if the result may be stale, and the primary is unreachable
      */
-    boolean needsRetry(boolean failed) {
+    boolean decideRetry(boolean failed) {
         PrimaryCheck.Outcome outcome = check.outcome();
         boolean serverUnknown = outcome == PrimaryCheck.Outcome.UNSURE;
         boolean answeredByNonPrimary = !serverUnknown && outcome != PrimaryCheck.Outcome.PRIMARY;
@@ -115,7 +113,7 @@ public final class LoadConnections {
             return false;
         }
 
-        if (discarded) {
+        if (usedWrongServer) {
             if (tryPrepareRetry()) {
                 return true;
             }
@@ -125,7 +123,7 @@ public final class LoadConnections {
         } else if (answeredByNonPrimary) {
             countReplicaAnswer(); // the application has chosen that replica
         } else if (serverUnknown && !failed) {
-            if (!retriedWhenUnsure && tryPrepareRetry()) {
+            if (!retriedWhenUnsure && tryPrepareRetry()) { // only once, since a second run identifies the server
                 retriedWhenUnsure = true;
                 return true;
             }
@@ -152,7 +150,7 @@ public final class LoadConnections {
     }
 
     void restart() {
-        discarded = false;
+        usedWrongServer = false;
         check.restart();
     }
 

@@ -27,6 +27,7 @@ public final class ManualLoad {
 
     private static final int MAX_LIFETIME_SECONDS = 10;
 
+    /** SELECT or WITH, after any spaces, parentheses and comments. */
     private static final Pattern QUERY =
             Pattern.compile("(?is)(?:[\\s(]++|/\\*.*?\\*/|--[^\\n]*+)*+(?:select|with)\\b");
 
@@ -43,10 +44,7 @@ public final class ManualLoad {
         this.load = load;
     }
 
-    /**
-     * Registers a load after a miss. Abandons earlier loads of the same cache that have run queries without a put, since they presumably
-     * found no value.
-     */
+    /** Registers a load after a miss. Earlier loads of this cache that have queried without a put presumably found nothing, and end. */
     public static void begin(PendingLoad load) {
         abandon(earlier -> earlier.load.cache.equals(load.cache) && earlier.load.queryCount() > 0);
         List<ManualLoad> pending = new ArrayList<>(pending());
@@ -57,7 +55,7 @@ public final class ManualLoad {
         ManualLoad manual = new ManualLoad(load);
         pending.add(manual);
         PENDING.set(pending);
-        manual.scheduleExpiryCheck(MAX_LIFETIME_SECONDS, 0);
+        manual.scheduleExpiryCheck(MAX_LIFETIME_SECONDS, /* queriesSoFar= */ 0);
     }
 
     private void scheduleExpiryCheck(int secondsLeft, int queriesSoFar) {
@@ -101,9 +99,7 @@ public final class ManualLoad {
         abandon(manual -> manual.load.isFor(group, key));
     }
 
-    /**
-     * Abandons this thread's loads if the statement may write, since a later put may then carry the written value instead of a loaded one.
-     */
+    /** Abandons this thread's loads if the statement may write, since a later put may then carry the written value, not a loaded one. */
     public static void beforeStatement(String sql) {
         if (isPending() && !isQuery(sql)) {
             abandon(any -> true);
@@ -114,6 +110,7 @@ public final class ManualLoad {
         return QUERY.matcher(sql).lookingAt() && !WRITE.matcher(sql).find();
     }
 
+    /** Whether this thread has a load. First removes expired ones, since the timer cannot touch this thread's list and connections. */
     public static boolean isPending() {
         abandon(manual -> manual.ended);
         return !pending().isEmpty();

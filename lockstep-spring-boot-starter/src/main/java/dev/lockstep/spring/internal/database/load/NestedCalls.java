@@ -39,7 +39,7 @@ public final class NestedCalls {
 
     /** What is known about a method. */
     private static final class Observations {
-        volatile boolean queries;
+        volatile boolean hasQueried;
         final Set<List<?>> argumentsWithoutQuery = ConcurrentHashMap.newKeySet();
 
         boolean makesNoQuery(List<?> arguments) {
@@ -61,6 +61,8 @@ public final class NestedCalls {
     }
 
     /**
+     * Runs a method during a load, with or without its cache.
+     *
      * @param caching Spring's cache interceptor
      * @param changesCaches whether the method also evicts or puts, so that the interceptor has to run first
      */
@@ -69,23 +71,25 @@ public final class NestedCalls {
         List<PendingLoad> loads = CachedCall.runningLoads();
         Observations known = observationsByMethod.computeIfAbsent(invocation.getMethod(), any -> new Observations());
         Run run = new Run(invocation, loads, known);
-        if (known.queries && !changesCaches) {
+        if (known.hasQueried && !changesCaches) {
             return withoutCache(run, caching, loads.get(0));
         }
+        // Probes are remembered by their simple arguments. Others count as equal, so that no large object is kept.
         List<?> arguments = Stream.of(invocation.getArguments())
                 .map(argument -> argument == null || BeanUtils.isSimpleValueType(argument.getClass()) ? argument : "")
                 .toList();
-        if (!known.queries && (known.makesNoQuery(arguments) || !dependsOnDatabase.getAsBoolean())) {
+        if (!known.hasQueried && (known.makesNoQuery(arguments) || !dependsOnDatabase.getAsBoolean())) {
             return caching.invoke(run);
         }
-        if (!changesCaches && isObservable(invocation.getMethod(), loads)) {
-            run.execute();
-            if (known.queries) {
+        if (!changesCaches && canProbe(invocation.getMethod(), loads)) {
+            run.execute(); // the probe, which sets hasQueried if the method queries
+            if (known.hasQueried) {
                 return run.proceed();
             }
             known.argumentsWithoutQuery.add(arguments);
-            return caching.invoke(run); // a hit wins, also over the probe's exception
+            return caching.invoke(run); // returns a cached value if there is one, even if the probe has thrown
         }
+        // The method may query, but cannot bypass its cache. After a hit there, the loads' values may be stale.
         Object result = caching.invoke(run);
         if (!run.executed) {
             loads.forEach(load -> load.reject(UnstoredLoads.Reason.NESTED_CACHE));
@@ -93,13 +97,16 @@ public final class NestedCalls {
         return result;
     }
 
-    private static boolean isObservable(Method method, List<PendingLoad> loads) {
+    private static boolean canProbe(Method method, List<PendingLoad> loads) {
         return !Future.class.isAssignableFrom(method.getReturnType())
                 && !Publisher.class.isAssignableFrom(method.getReturnType())
                 && loads.stream().allMatch(PendingLoad::seesAllQueries);
     }
 
-    /** A repeated call uses the cache if that confirms the load's earlier result. Otherwise a recursion would take exponential time. */
+    /**
+     * Runs the method itself. Only if the load repeats a call does it try the cache, and accepts a value that equals the first call's
+     * result. Without that, a recursive method would take exponential time.
+     */
     private static @Nullable Object withoutCache(Run run, MethodInterceptor caching, PendingLoad load)
             throws Throwable {
         Object call = List.of(run.getMethod(), Arrays.asList(run.getArguments().clone()));
@@ -145,9 +152,9 @@ public final class NestedCalls {
 
         void execute() {
             executed = true;
-            // A first-level cache would hide the query.
+            // A first-level cache would hide the query. So clear that of MyBatis, and count a use of JPA's as a query.
             BooleanSupplier usedEntity = null;
-            if (!known.queries) {
+            if (!known.hasQueried) {
                 FirstLevelCaches.clearMyBatis();
                 usedEntity = FirstLevelCaches.watchOldEntities(new Object[0]);
             }
@@ -157,9 +164,9 @@ public final class NestedCalls {
             } catch (Throwable e) {
                 failure = e;
             }
-            if (!known.queries
+            if (!known.hasQueried
                     && (queryCount() != queriesBefore || (usedEntity != null && usedEntity.getAsBoolean()))) {
-                known.queries = true;
+                known.hasQueried = true;
                 log.info(
                         "{}.{} bypasses its cache when called from another cached method, so that the caller does not"
                                 + " cache a stale database value. No action is needed",

@@ -8,7 +8,7 @@ import java.util.Objects;
 import java.util.WeakHashMap;
 import java.util.function.Predicate;
 
-/** The connections of one database that each thread has taken and not closed. */
+/** The connections of one database that each thread has taken and not closed. A later load or eviction on that thread may use them. */
 public final class OpenConnections {
 
     private record State(boolean isWatched, boolean isEnlisted) {}

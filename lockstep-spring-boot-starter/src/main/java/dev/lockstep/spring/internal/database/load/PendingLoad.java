@@ -32,11 +32,11 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  *   <li>Before the method, {@link #checkTransaction} rejects a transaction that may have writes or an old snapshot.
  *   <li>During the method, the {@code on...} callbacks <em>check</em> each connection on commit or close: they query which server it leads
  *       to, and whether it saw the latest committed data.
- *   <li>After the method, {@link #needsAnotherRun} checks the remaining connections and decides.
- *   <li>{@link #complete} stores the value if the lookup holds the key's claim.
+ *   <li>After the method, {@link #endRun} checks the remaining connections, and decides whether the method must run again.
+ *   <li>{@link #complete} stores the value if the lookup holds the key's claim, and no step has set a {@link #rejection}.
  * </ol>
  *
- * <p>With the setting {@code strict}, only loads that were observed, in the default schema, are cached.
+ * <p>With the setting {@code strict}, a load is also rejected unless its queries were observed, and ran in the default schema.
  */
 public final class PendingLoad {
 
@@ -74,8 +74,8 @@ public final class PendingLoad {
     /** Why the value may be stale or uncommitted; null while nothing suggests that. */
     private @Nullable Reason rejection;
 
-    /** Whether the load has used a JPA entity from before the lookup; null if there were none. */
-    private @Nullable BooleanSupplier usedOldEntity;
+    /** Tells whether the load has used a JPA entity from before the lookup; null if there is no such entity to watch. */
+    private @Nullable BooleanSupplier oldEntityWatch;
 
     /** What nested cached calls have loaded since this load's lookup, which is therefore not too old for it. */
     final Map<Object, @Nullable Object> nestedResults = new HashMap<>(0);
@@ -84,7 +84,7 @@ public final class PendingLoad {
     private final @Nullable BeanMethod method;
 
     /** Whether the method's last run has ended, and its connections are checked. */
-    private boolean checked;
+    private boolean isRunChecked;
 
     /**
      * Created after the lookup, and before anything is loaded.
@@ -110,21 +110,21 @@ public final class PendingLoad {
         connections = new LoadConnections(cache, source, requiresNew);
         unwatchedConnections = isInTransaction() ? List.of() : source.unwatchedConnections();
         if (requiresNew || !hasClaim()) {
-            usedOldEntity = null;
-        } else if (call == null) {
-            usedOldEntity = FirstLevelCaches.isJpaContextEmpty() ? null : () -> true;
+            oldEntityWatch = null;
+        } else if (call == null) { // the inputs of a manual load are unknown, so any old entity counts as used
+            oldEntityWatch = FirstLevelCaches.isJpaContextEmpty() ? null : () -> true;
         } else {
-            usedOldEntity = FirstLevelCaches.watchOldEntities(call.arguments());
+            oldEntityWatch = FirstLevelCaches.watchOldEntities(call.arguments());
         }
     }
 
-    /** The loads of this thread whose statements decide what their values depend on. */
-    public static List<PendingLoad> verifiedLoads() {
+    /** The loads of this thread whose SQL a followed cache records, to find out or verify which rows their values depend on. */
+    public static List<PendingLoad> recordedLoads() {
         return loadsOfThread(load -> load.lookup.isVerified());
     }
 
     /** The loads of this thread for caches with {@code follow=auto}, also those whose values will not be stored. */
-    public static List<PendingLoad> autoLoads() {
+    public static List<PendingLoad> autoFollowLoads() {
         return loadsOfThread(load -> load.cache.group().settings.followsAuto());
     }
 
@@ -143,7 +143,7 @@ public final class PendingLoad {
         return lookup.observe(connection);
     }
 
-    /** @param reason completes the sentence "A load …" */
+    /** Tells a followed cache that its record of this load's SQL is incomplete. The reason completes the sentence "A load …". */
     public void markUnobserved(String reason) {
         lookup.markUnobserved(reason);
     }
@@ -157,14 +157,14 @@ public final class PendingLoad {
         rejection = rejection == null ? reason : rejection;
     }
 
-    private void rejectUnless(boolean passed, Reason reason) {
-        if (!passed) {
+    private void rejectIf(boolean condition, Reason reason) {
+        if (condition) {
             reject(reason);
         }
     }
 
-    /** Takes the result of checking a connection, which fails because of either its server or its transaction. */
-    private void onChecked(boolean passed) {
+    /** Rejects the value if the check of a connection has failed. If the primary answered, the cause must be the transaction. */
+    private void rejectUnlessPassed(boolean passed) {
         if (!passed) {
             reject(connections.check.outcome() == PrimaryCheck.Outcome.PRIMARY ? Reason.TRANSACTION : Reason.REPLICA);
         }
@@ -206,12 +206,10 @@ public final class PendingLoad {
             queryCount.incrementAndGet();
             isQuerying = true;
             if (isEnlisted && enlistedConnections.add(connection) && hasClaim()) {
-                connections.check.markIfIdle(connection);
+                connections.check.markIfIdle(connection); // an idle transaction has no snapshot from before the lookup
             }
-            // Behind a read/write-splitting proxy, this begins a transaction that keeps the statement on the primary.
-            // release() and releaseAll() end it.
-            connections.prepare(connection);
-            rejectUnless(!isStrict() || source.isDefaultSchema(connection), Reason.UNOBSERVED);
+            connections.pinIfBehindProxy(connection);
+            rejectIf(isStrict() && !source.isDefaultSchema(connection), Reason.UNOBSERVED);
 
             if (isEnlisted || !isInTransaction()) {
                 connectionsToCheck.add(connection);
@@ -229,17 +227,14 @@ public final class PendingLoad {
         usedUnwatched = true;
         markUnobserved("used a second connection pool, whose queries Lockstep cannot observe. Query the cache's"
                 + " DataSource");
-        rejectUnless(!isStrict(), Reason.UNOBSERVED);
+        rejectIf(isStrict(), Reason.UNOBSERVED);
     }
 
-    /**
-     * Records that the load used another database. A never-older cache detects concurrent writers by their locks in
-     * its own database only, so it cannot cache this value.
-     */
+    /** Records a query of another database. A never-older cache rejects the value, since it sees writers' locks only in its own. */
     public void onOtherDatabase() {
         usedOtherDatabase = true;
-        rejectUnless(!cache.group().isNeverOlder() && !isStrict(), Reason.OTHER_DATABASE);
-        if (cache.group().isNeverOlder() && cache.group().shouldLog("other database")) {
+        rejectIf(cache.group().isNeverOlder() || isStrict(), Reason.OTHER_DATABASE);
+        if (cache.group().isNeverOlder() && cache.group().tryMarkLogged("other database")) {
             log.warn(
                     "A value was not stored in the cache '{}', because it was read from a different database"
                             + " than the one configured for the cache. If that is intended, set {}.data-source"
@@ -260,10 +255,10 @@ public final class PendingLoad {
     }
 
     /**
-     * Whether the application's explicit {@code Cache.put} may store its value. That requires an observed query and no unwatched
-     * connection, unless {@code fill-on-put=any-load} is set.
+     * Checks the connections of a manual load, and returns whether its {@code Cache.put} may store the value. Unless
+     * {@code fill-on-put=any-load} is set, the load must have queried the cache's database, and only over watched connections.
      */
-    public boolean mayFillOnPut() {
+    public boolean verifyForPut() {
         if ((queryCount() == 0 || usedUnwatched || usedOtherDatabase)
                 && !cache.group().fillsOnPutAfterAnyLoad()) {
             return false;
@@ -278,7 +273,7 @@ public final class PendingLoad {
     }
 
     /** Releases the claim without touching the connections, so any thread may call it. */
-    void releaseClaim() {
+    public void releaseClaim() {
         lookup.close();
     }
 
@@ -291,7 +286,8 @@ public final class PendingLoad {
         isQuerying = false;
         if (connectionsToCheck.remove(connection)) {
             anyConnectionChecked = true;
-            onChecked(source.mayCacheFrom(connections.check, connection, enlistedConnections.contains(connection)));
+            boolean predatesLookup = enlistedConnections.contains(connection);
+            rejectUnlessPassed(source.mayCacheFrom(connections.check, connection, predatesLookup));
         }
         connections.release(connection);
     }
@@ -302,10 +298,10 @@ public final class PendingLoad {
         boolean isOwnTransaction = requiresNew && source.boundConnection() != boundAtLookup;
         ownTransactionCommitted |= isOwnTransaction;
         anyConnectionChecked = true;
-        // A REQUIRES_NEW transaction that has bound no new connection of this database ran elsewhere, and cannot be
-        // checked.
-        onChecked((!requiresNew || isOwnTransaction)
-                && source.mayCacheFromBound(connections.check, hadBoundConnection && !isOwnTransaction));
+        // A REQUIRES_NEW transaction that has bound no new connection ran on another database, and cannot be checked.
+        boolean ranElsewhere = requiresNew && !isOwnTransaction;
+        boolean predatesLookup = hadBoundConnection && !isOwnTransaction;
+        rejectUnlessPassed(!ranElsewhere && source.mayCacheFromBound(connections.check, predatesLookup));
     }
 
     /** Prevents caching after a rollback during the load, since the value may contain the rolled-back writes. */
@@ -314,25 +310,25 @@ public final class PendingLoad {
     }
 
     /** Checks the connections of a finished run, and returns whether the method must run again, for example because a replica answered. */
-    boolean needsAnotherRun(boolean failed) {
-        if (checked) {
+    boolean endRun(boolean failed) {
+        if (isRunChecked) {
             return false;
         }
         if (failed) {
-            checked = true;
+            isRunChecked = true;
             reject(Reason.TRANSACTION);
         } else {
             checkConnections();
         }
         connections.releaseAll();
-        return connections.needsRetry(failed);
+        return connections.decideRetry(failed);
     }
 
     /** Forgets a run whose answer is not used. */
     void restart() {
         connections.restart();
         nestedResults.clear();
-        checked = false;
+        isRunChecked = false;
         connectionsToCheck.clear();
         enlistedConnections.clear();
         anyConnectionChecked = false;
@@ -340,12 +336,9 @@ public final class PendingLoad {
         rejection = null;
     }
 
-    /**
-     * Caches the value if allowed, after the method has returned on the calling thread. {@code synchronizedLoad} stands for {@code sync =
-     * true}.
-     */
+    /** Caches the value if allowed, after the method has returned on the calling thread. A synchronized load has {@code sync = true}. */
     public void complete(@Nullable Object value, boolean synchronizedLoad) {
-        if (!checked) {
+        if (!isRunChecked) {
             checkConnections();
         }
         finish(value, synchronizedLoad);
@@ -353,21 +346,22 @@ public final class PendingLoad {
 
     /** Checks every connection, even after one has failed, since the results also decide whether the caller may get the value. */
     private void checkConnections() {
-        checked = true;
+        isRunChecked = true;
         List.copyOf(connectionsToCheck).forEach(this::onConnectionClosing);
         if (requiresNew) {
-            rejectUnless(ownTransactionCommitted, Reason.TRANSACTION);
+            rejectIf(!ownTransactionCommitted, Reason.TRANSACTION);
         } else {
             checkCallersContext();
         }
-        for (Connection held : unwatchedConnections) {
-            onChecked(enlistedConnections.contains(held) || checkUnwatched(held));
+        for (Connection unwatched : unwatchedConnections) {
+            boolean wasChecked = enlistedConnections.contains(unwatched); // its statements were reported after all
+            rejectUnlessPassed(wasChecked || checkUnwatched(unwatched));
         }
         checkOldEntities();
     }
 
     private void checkOldEntities() {
-        rejectUnless(usedOldEntity == null || !usedOldEntity.getAsBoolean(), Reason.OLD_ENTITY);
+        rejectIf(oldEntityWatch != null && oldEntityWatch.getAsBoolean(), Reason.OLD_ENTITY);
     }
 
     /**
@@ -375,44 +369,45 @@ public final class PendingLoad {
      * answered the load. Otherwise avoid querying it, since it may be streaming a long result, and require that no connection is suspected
      * of leading to a replica.
      */
-    private boolean checkUnwatched(Connection held) {
+    private boolean checkUnwatched(Connection unwatched) {
         if (!anyConnectionChecked) {
-            return source.mayCacheFrom(connections.check, held, OpenConnections.isInTransaction(held));
+            return source.mayCacheFrom(connections.check, unwatched, OpenConnections.isInTransaction(unwatched));
         }
-        connections.checkIfUnverified(held);
+        connections.checkIfUnverified(unwatched);
         // mayKeepWhatWasReadByAnyConnection() is false after any recent sign that reads reach a replica.
         return !source.hasOtherServers() && source.caches().mayKeepWhatWasReadByAnyConnection();
     }
 
-    /**
-     * Decides for a method without REQUIRES_NEW. There are three cases: a connection is bound, and is checked now; the load's connections
-     * were checked already; or no query was observed at all.
-     */
+    /** For a method without REQUIRES_NEW: checks the bound connection, or else judges by what is known of the load's other connections. */
     private void checkCallersContext() {
         if (hadBoundConnection || (source.supportsServerCheck() && source.boundConnection() != null)) {
-            onChecked(source.mayCacheFromBound(connections.check, hadBoundConnection));
+            rejectUnlessPassed(source.mayCacheFromBound(connections.check, hadBoundConnection));
             if (lookup.isVerified() && !source.recordsBoundConnection()) {
                 markUnobserved(
                         "ran in a transaction whose queries Lockstep cannot observe. Configure the transaction manager"
                                 + " with the cache's DataSource bean");
             }
         } else if (anyConnectionChecked) {
-            rejectUnless(!(isStrict() && source.isInUnrelatedTransaction()), Reason.OTHER_DATABASE);
+            rejectIf(isStrict() && source.isInUnrelatedTransaction(), Reason.OTHER_DATABASE);
         } else if (source.isInUnrelatedTransaction()) {
             reject(Reason.OTHER_DATABASE);
         } else if (!unwatchedConnections.isEmpty()) {
-            rejectUnless(source.caches().mayKeepWhatWasReadByAnyConnection(), Reason.REPLICA);
+            rejectIf(!source.caches().mayKeepWhatWasReadByAnyConnection(), Reason.REPLICA);
         } else {
             checkOldEntities(); // which would explain why there was no query
-            rejectUnless(rejection != null || mayCacheUnobservedLoad(), Reason.UNOBSERVED);
+            onNoQueryObserved();
         }
     }
 
-    private boolean mayCacheUnobservedLoad() {
+    /** Warns once, and rejects the value if the cache is strict, or if the unseen connection may have led to a replica. */
+    private void onNoQueryObserved() {
+        if (rejection != null) {
+            return;
+        }
         boolean strict = isStrict();
         // With follow=auto, the cache has its own warning.
         if ((strict || (source.supportsServerCheck() && !cache.group().settings.followsAuto()))
-                && cache.group().shouldLog("unseen load")) {
+                && cache.group().tryMarkLogged("unseen load")) {
             log.warn(
                     "Lockstep detected no database query while a value for the cache '{}' was being loaded. {}"
                             + " {}.strict=true. Run the query on the calling"
@@ -425,17 +420,17 @@ public final class PendingLoad {
                             : "Such values may be stale, but are cached unless you set",
                     cache.group().propertyPrefix());
         }
-        return !strict && source.caches().mayKeepWhatWasReadByAnyConnection();
+        rejectIf(strict || !source.caches().mayKeepWhatWasReadByAnyConnection(), Reason.UNOBSERVED);
     }
 
     /** Caches the value if allowed, after the method has finished on another thread, whose queries could not be observed. */
     public void completeAsync(@Nullable Object value) {
         markUnobserved("completed on another thread, where Lockstep cannot observe its queries. Return the value"
                 + " instead of a future");
-        usedOldEntity = null; // checked when the method returned; the session belongs to that thread
-        rejectUnless(
-                rejection != null || (!source.routesReadsToReplicas() && mayCacheUnobservedLoad()), Reason.UNOBSERVED);
-        finish(value, false);
+        oldEntityWatch = null; // checked when the method returned; the session belongs to that thread
+        rejectIf(source.routesReadsToReplicas(), Reason.UNOBSERVED);
+        onNoQueryObserved();
+        finish(value, /* synchronizedLoad= */ false);
     }
 
     private void finish(@Nullable Object value, boolean synchronizedLoad) {
@@ -447,7 +442,7 @@ public final class PendingLoad {
             if (!lookup.mayFill()) {
                 return;
             }
-            if (rejection == null && usedOldEntity != null && value != null) {
+            if (rejection == null && oldEntityWatch != null && value != null) {
                 cache.resolver().springFormat().encode(value); // a serializer may load lazy associations
                 checkOldEntities();
             }

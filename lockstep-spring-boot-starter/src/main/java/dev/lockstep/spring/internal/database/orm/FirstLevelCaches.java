@@ -13,7 +13,7 @@ import org.springframework.util.ClassUtils;
 
 /**
  * Inspects the first-level caches of JPA and MyBatis for the current transaction or request. A load may return an object from there,
- * however old, and must then not be cached in Redis.
+ * however old, and must then not be cached in Redis. Each library is optional, so its types appear only in a nested class.
  */
 public final class FirstLevelCaches {
 
@@ -53,6 +53,13 @@ public final class FirstLevelCaches {
         }
     }
 
+    private static <T> List<T> boundResources(Class<T> type) {
+        return TransactionSynchronizationManager.getResourceMap().values().stream()
+                .filter(type::isInstance)
+                .map(type::cast)
+                .toList();
+    }
+
     private static final class Jpa {
 
         static boolean isConnected() {
@@ -66,27 +73,18 @@ public final class FirstLevelCaches {
             return false;
         }
 
+        /** With a provider other than Hibernate, any load counts as having used an old entity. */
         static BooleanSupplier watch(@Nullable Object[] arguments) {
             List<BooleanSupplier> watches = new ArrayList<>(1);
-            for (Object resource :
-                    TransactionSynchronizationManager.getResourceMap().values()) {
-                if (resource instanceof EntityManagerHolder holder) {
-                    watches.add(
-                            HIBERNATE_PRESENT ? OldEntities.watch(holder.getEntityManager(), arguments) : () -> true);
-                }
+            for (EntityManagerHolder holder : boundResources(EntityManagerHolder.class)) {
+                watches.add(HIBERNATE_PRESENT ? OldEntities.watch(holder.getEntityManager(), arguments) : () -> true);
             }
             return () -> watches.stream().anyMatch(BooleanSupplier::getAsBoolean);
         }
 
         static boolean isEmpty() {
-            for (Object resource :
-                    TransactionSynchronizationManager.getResourceMap().values()) {
-                if (resource instanceof EntityManagerHolder holder
-                        && !(HIBERNATE_PRESENT && Hibernate.isEmpty(holder))) {
-                    return false;
-                }
-            }
-            return true;
+            return boundResources(EntityManagerHolder.class).stream()
+                    .allMatch(holder -> HIBERNATE_PRESENT && Hibernate.isEmpty(holder));
         }
     }
 
@@ -110,11 +108,8 @@ public final class FirstLevelCaches {
     private static final class MyBatis {
 
         static void clear() {
-            for (Object resource :
-                    TransactionSynchronizationManager.getResourceMap().values()) {
-                if (resource instanceof SqlSessionHolder holder) {
-                    holder.getSqlSession().clearCache();
-                }
+            for (SqlSessionHolder holder : boundResources(SqlSessionHolder.class)) {
+                holder.getSqlSession().clearCache();
             }
         }
     }

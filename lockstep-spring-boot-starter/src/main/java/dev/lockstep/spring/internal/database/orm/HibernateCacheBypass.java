@@ -53,7 +53,7 @@ public final class HibernateCacheBypass implements ServiceContributor {
         }
     }
 
-    /** Stands for the region factory, a region or its access strategy. Writes, locks and the region of timestamps stay as they are. */
+    /** A proxy for the region factory, and for the regions and access strategies that it returns. It changes only their reads of data. */
     private record Bypass(Object target, BooleanSupplier isLoading) implements InvocationHandler {
 
         Object proxy() {

@@ -10,6 +10,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.apache.ibatis.cache.Cache;
 import org.apache.ibatis.cache.CacheKey;
@@ -26,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * A MyBatis plugin that keeps mapper caches and reused statements from hiding the queries of a load.
  *
- * <p>It replaces parts of each new executor instead of intercepting its calls, since nested selects and lazy loads pass no plugin.
+ * <p>It replaces parts of each new executor instead of intercepting its calls, since nested selects and lazy loads bypass plugins.
  *
  * @param loads the calling thread's loads whose queries must be seen
  * @param onFailure told why an executor may still hide queries, as the end of the sentence "A load …"
@@ -47,6 +48,7 @@ public record MyBatisCacheBypass(Supplier<List<?>> loads, Consumer<String> onFai
     @Override
     public Object plugin(Object target) {
         if (target instanceof Executor) {
+            // Other plugins and the CachingExecutor wrap the BaseExecutor that runs the SQL.
             List<Executor> chain = Delegates.find(target, Executor.class, Executor.class);
             for (Executor executor : chain) {
                 if (executor instanceof CachingExecutor) {
@@ -79,7 +81,7 @@ public record MyBatisCacheBypass(Supplier<List<?>> loads, Consumer<String> onFai
 
         private final Supplier<List<?>> loads;
 
-        /** A blocking cache fails on a put that follows no get. */
+        /** The keys whose get was skipped. Their put must be skipped too, since a blocking cache fails on a put without a get. */
         private final Set<CacheKey> bypassedKeys = new HashSet<>();
 
         MapperCaches(Supplier<List<?>> loads) {
@@ -103,7 +105,7 @@ public record MyBatisCacheBypass(Supplier<List<?>> loads, Consumer<String> onFai
         }
     }
 
-    /** A statement reports only to the loads during which it was prepared, so no others may reuse it. */
+    /** The executor's statements by SQL. A statement reports only to the loads during which it was prepared, so only they may reuse it. */
     @SuppressWarnings("serial")
     private static final class ReusedStatements extends HashMap<Object, Statement> {
 
@@ -128,14 +130,13 @@ public record MyBatisCacheBypass(Supplier<List<?>> loads, Consumer<String> onFai
         @Override
         public @Nullable Statement put(Object sql, Statement statement) {
             List<?> running = loads.get();
-            // Otherwise a long transaction would keep the statements of all its loads open.
-            entrySet()
-                    .removeIf(
-                            entry -> !running.containsAll(((Key) entry.getKey()).loads) && tryClose(entry.getValue()));
+            // Close the statements of loads that have ended, which a long transaction would otherwise keep open.
+            Predicate<Object> hasEnded = key -> !running.containsAll(((Key) key).loads);
+            entrySet().removeIf(entry -> hasEnded.test(entry.getKey()) && tryClose(entry.getValue()));
             return super.put(new Key(sql, running), statement);
         }
 
-        /** Spares the statement of an open cursor. */
+        /** Closes the statement unless a cursor still reads from it, and returns whether it is closed. */
         private static boolean tryClose(Statement statement) {
             try {
                 ResultSet rows = statement.getResultSet();

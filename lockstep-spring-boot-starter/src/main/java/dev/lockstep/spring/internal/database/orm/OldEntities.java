@@ -31,7 +31,8 @@ import org.springframework.aop.SpringProxy;
 
 /**
  * Finds out whether a load uses an entity that its Hibernate session had before the cache lookup. The session returns such an entity as it
- * is, even if a query has just read a newer row. A load can get it from the session, or through an argument.
+ * is, even if a query has just read a newer row. A load can get it through an argument, which is searched beforehand, or from
+ * the session, whose maps of entities are replaced by {@link EntityLookups} that record each access.
  */
 final class OldEntities {
 
@@ -40,7 +41,7 @@ final class OldEntities {
 
     private OldEntities() {}
 
-    /** Call it before the load. The result says whether the load may have used an old entity so far. */
+    /** Call it before the load. The result says whether the load may have used an old entity so far; always true if in doubt. */
     static BooleanSupplier watch(EntityManager entityManager, @Nullable Object[] arguments) {
         if (!(entityManager instanceof Session session)) {
             return () -> true;
@@ -56,19 +57,19 @@ final class OldEntities {
         List<Object> keys = new ArrayList<>();
         for (Map.Entry<Object, EntityEntry> entry : context.reentrantSafeEntityEntries()) {
             entities.add(entry.getKey());
-            if (entry.getValue().getId() != null) { // else its insert is still due
+            if (entry.getValue().getId() != null) { // an entity whose insert is still due has no key
                 keys.add(entry.getValue().getEntityKey());
             }
         }
         if (mayReach(arguments, entities)) {
             return () -> true;
         }
-        BooleanSupplier usedByKey = lookupOfAny(keys, byKey);
-        BooleanSupplier usedByUniqueKey = lookupOfAny(List.copyOf(byUniqueKey.keySet()), byUniqueKey);
+        BooleanSupplier usedByKey = watchLookups(keys, byKey);
+        BooleanSupplier usedByUniqueKey = watchLookups(List.copyOf(byUniqueKey.keySet()), byUniqueKey);
         return () -> usedByKey.getAsBoolean() || usedByUniqueKey.getAsBoolean();
     }
 
-    private static BooleanSupplier lookupOfAny(List<Object> keys, EntityLookups lookups) {
+    private static BooleanSupplier watchLookups(List<Object> keys, EntityLookups lookups) {
         long mark = lookups.mark();
         return () -> keys.stream().anyMatch(key -> lookups.wasLookedUpSince(key, mark));
     }
@@ -87,7 +88,7 @@ final class OldEntities {
         return false;
     }
 
-    /** Initializes nothing, and does not enter Spring's infrastructure, to which a loader's lambda may lead. */
+    /** What a value refers to. Triggers no lazy loading, and skips Spring's proxies and JDBC classes, which a lambda may hold. */
     private static Stream<?> referencesOf(Object value) {
         return switch (value) {
             case HibernateProxy proxy -> {
