@@ -51,15 +51,13 @@ final class FactorySession {
     }
 
     /**
-     * Makes the session's reads at least as recent as this deployment's parts of the token.
-     *
-     * <p>Reads go to the primary if a part is primary-only, or <em>ambiguous</em> (it may belong to this
-     * deployment, but no factory recognizes it). An ambiguous part is not applied, since another deployment's position would be reported as
-     * data lost in a failover.
+     * Makes the session's reads at least as recent as this deployment's parts of the token, and decides whether replicas may answer them.
+     * They may not if a part is primary-only, or <em>ambiguous</em>: it may belong to this deployment, but no factory recognizes it. An
+     * ambiguous part is not applied, since another deployment's position would be reported as data lost in a failover.
      */
     void applyToken(Collection<TokenPart> parts, SessionFactories factories) {
         if (!matcher.isTopologyKnownFor(parts)) {
-            return; // the topology is not known yet; do not wait for it
+            return; // reads go to the primary for now, and the next Redis call tries again
         }
         boolean primaryOnly = false;
         boolean hasAmbiguousPart = false;
@@ -67,10 +65,9 @@ final class FactorySession {
             if (matcher.owns(part)) {
                 primaryOnly |= part.isPrimaryOnly();
                 if (appliedParts.add(part)) {
-                    // From now on, the session reads only from servers that have reached these positions. The sender
-                    // may use other names for the deployment and its shard, so they are translated first.
-                    session.continueFrom(TokenCodec.toSessionToken(
-                            matcher.withLocalNames(part).positions()));
+                    // The sender may use other names for the deployment and its shard.
+                    TokenPart local = matcher.withLocalNames(part);
+                    session.continueFrom(TokenCodec.toSessionToken(local.positions()));
                 }
             } else if (matcher.mayOwn(part) && factories.ownerOf(part) == null) {
                 primaryOnly |= part.isPrimaryOnly();
@@ -84,7 +81,7 @@ final class FactorySession {
         boolean replicasAllowed = !primaryOnly && !isAmbiguous;
         if (replicasAllowed != replicasMayAnswer) {
             replicasMayAnswer = replicasAllowed;
-            connections = null;
+            connections = null; // connections() creates new ones with the changed routing
         }
         tokenApplied = true;
     }
@@ -94,8 +91,8 @@ final class FactorySession {
     }
 
     /**
-     * The positions that this session has seen; null if none. May wait for a server. After a failure it returns a primary-only part without
-     * waiting.
+     * The positions that this session has seen; null if none. May wait for a server. If that has failed once, this and all later calls
+     * return a primary-only part, without waiting again.
      */
     @Nullable
     TokenPart currentPart() {

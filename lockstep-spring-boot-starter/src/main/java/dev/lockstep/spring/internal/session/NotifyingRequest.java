@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A request wrapper that runs a callback before {@code AsyncContext.complete()}. That method sends the response headers outside all servlet
- * filters, so the callback is the last chance to add a header.
+ * filters, so the callback is the last chance to add a header. The context is therefore wrapped wherever the application can get it, also
+ * in a listener's events. The context's original response has bypassed the filters, so it is wrapped in a {@link NotifyingResponse}.
  */
 final class NotifyingRequest extends HttpServletRequestWrapper {
 

@@ -10,10 +10,11 @@ import java.io.Writer;
 import org.jspecify.annotations.Nullable;
 import org.springframework.http.HttpHeaders;
 
-/** A response that runs a callback before its headers are sent, while headers can still be added. */
+/**
+ * A response that runs a callback before its headers are sent, while headers can still be added. A container sends them on an error, a
+ * redirect or a flush, and when the buffer is full or Content-Length is reached. The callback runs whenever that may be about to happen.
+ */
 public final class NotifyingResponse extends HttpServletResponseWrapper {
-    /* Headers are sent on the first flush, when the buffer is full, or when Content-Length is reached. The callback is cheap, and may run
-     * more often than that. */
 
     private static final int MAX_BYTES_PER_CHAR = 3;
 
@@ -29,8 +30,8 @@ public final class NotifyingResponse extends HttpServletResponseWrapper {
     }
 
     private void beforeWriting(long bytes) {
-        // Treat two more writes as possible commits: the first, since an outer filter or an earlier dispatch may have
-        // set Content-Length; and a large one, which Jetty does not buffer.
+        // The first write may reach a Content-Length that an outer filter or an earlier dispatch has set. And Jetty
+        // does not buffer a write of a quarter of the buffer or more.
         boolean mayCommit = writtenBytes == 0 || bytes >= getBufferSize() / 4;
         writtenBytes += bytes;
         if (mayCommit || writtenBytes >= contentLength || writtenBytes >= getBufferSize()) {

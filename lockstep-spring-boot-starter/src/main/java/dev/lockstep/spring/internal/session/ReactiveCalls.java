@@ -28,7 +28,8 @@ import reactor.util.context.ContextView;
 
 /**
  * Builds the connection proxy for Spring Data's reactive commands. Each command runs in the session of its HTTP request, taken from the
- * subscriber's Reactor context or else from the thread. Lockstep's exceptions are translated.
+ * subscriber's Reactor context or else from the thread. Replies move off the I/O thread, so that callbacks may block, and Lockstep's
+ * exceptions are translated. Spring Data's reactive connection cannot be subclassed, so this proxies the Lettuce connection below it.
  *
  * @param connections returns the connection of a request, or the shared one for null
  * @param blocking whether the commands may block in the server, like BLPOP
@@ -40,7 +41,6 @@ record ReactiveCalls(
         StreamCallbacks streamCallbacks,
         Supplier<Topology> topology,
         boolean blocking) {
-    /* Spring Data's reactive connection cannot be subclassed, so this proxies the Lettuce connection below it. */
 
     /** A connection without state, which all requests share. */
     @SuppressWarnings("unchecked")
@@ -53,6 +53,7 @@ record ReactiveCalls(
                         : InterfaceProxy.invokeOn(connections.apply(null), method, arguments));
     }
 
+    /** The Reactor context, and so the request's session, is known only when a command is subscribed to. */
     private @Nullable Object deferUntilSubscribed(Method method, @Nullable Object @Nullable [] arguments)
             throws Throwable {
         if (method.getReturnType() == Mono.class) {
@@ -73,7 +74,7 @@ record ReactiveCalls(
         try {
             var command = (Publisher<?>)
                     InterfaceProxy.invokeOn(ViewConnections.reactive(connections.apply(request)), method, arguments);
-            reply = StreamCallbacks.handles(method.getName())
+            reply = StreamCallbacks.handles(method.getName()) // a stream's reads and acknowledgements share a thread
                     ? streamCallbacks.publishOn(command, Objects.hashCode(firstKey(arguments)))
                     : CallbackThreads.publishOn(command, callbackThread(arguments));
         } catch (RuntimeException | Error e) {
@@ -83,7 +84,7 @@ record ReactiveCalls(
         }
         // If the session came from the thread and not from the Reactor context, the call may be fire-and-forget, as
         // cache updates are. Track it, so that the HTTP response waits for it.
-        return contextSession != null || request == null || blocking ? reply : request.trackPending(reply);
+        return contextSession == null && request != null && !blocking ? request.trackPending(reply) : reply;
     }
 
     /**
@@ -113,6 +114,7 @@ record ReactiveCalls(
         return null;
     }
 
+    /** In an outage, a blocking stream read ends without entries. A cross-slot command is emulated. Other failures are translated. */
     @SuppressWarnings("unchecked") // a fallback has the type of the reply
     private <T> Publisher<T> recover(Throwable failure, Method method, @Nullable Object @Nullable [] arguments) {
         if (blocking && method.getName().startsWith("xread") && BlockingStreamReads.isOutage(failure)) {

@@ -31,7 +31,7 @@ public final class RequestSession {
     public static final String HEADER = "Lockstep-Session";
     static final String COOKIE = "LOCKSTEP";
 
-    /** In the request's attributes, and in Reactor's context. */
+    /** The key of this object in the request's attributes, and in Reactor's context. */
     public static final String KEY = RequestSession.class.getName();
 
     private static final Logger log = LoggerFactory.getLogger(RequestSession.class);
@@ -118,7 +118,7 @@ public final class RequestSession {
         return session;
     }
 
-    /** Merges the token that a downstream service returned. */
+    /** Merges the token that another service returned to a call of this request, so that later reads see that service's writes. */
     public synchronized void mergeResponseToken(@Nullable String sentToken, @Nullable String receivedToken) {
         SessionFactories allFactories = ensureInitialized();
         List<TokenPart> receivedParts = parseToken(receivedToken, allFactories);
@@ -140,7 +140,7 @@ public final class RequestSession {
         sessions.values().forEach(session -> session.applyToken(parts, allFactories));
     }
 
-    /** The current token; null if there is nothing to pass on. May wait for a server. */
+    /** The received parts, updated with this request's own positions; null if there is nothing to pass on. May wait for a server. */
     public @Nullable String token() {
         ensureInitialized();
         List<TokenPart> allParts;
@@ -153,17 +153,17 @@ public final class RequestSession {
         List<TokenPart> localParts = new ArrayList<>();
         appliedBySession.forEach((session, applied) -> {
             TokenPart currentPart = session.currentPart();
-            // Current positions replace the incoming parts that the session started from. If they are unknown
-            // (primary-only), all incoming parts stay. If there are none, only primary-only parts stay.
-            if (currentPart == null || !currentPart.isPrimaryOnly()) {
-                allParts.removeIf(part -> applied.contains(part) && (currentPart != null || !part.isPrimaryOnly()));
+            if (currentPart == null) { // no positions: only the demand to read from the primary is worth passing on
+                allParts.removeIf(part -> applied.contains(part) && !part.isPrimaryOnly());
+                return;
             }
-            if (currentPart != null) {
-                localParts.add(currentPart);
+            if (!currentPart.isPrimaryOnly()) { // its positions include those from which the session started
+                allParts.removeIf(applied::contains);
             }
+            localParts.add(currentPart);
         });
         allParts.remove(TokenPart.UNREADABLE);
-        allParts.removeAll(localParts);
+        allParts.removeAll(localParts); // avoids duplicates
         allParts.addAll(localParts);
         return allParts.isEmpty() ? null : TokenCodec.encode(allParts, RequestSession::warnOfLengthOnce);
     }

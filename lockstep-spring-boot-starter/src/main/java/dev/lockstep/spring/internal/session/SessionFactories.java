@@ -42,8 +42,8 @@ public record SessionFactories(@Nullable TokenPartMatcher main, List<TokenPartMa
     }
 
     /**
-     * Converts a part without a deployment ID into identified parts. Its sender tracked only one factory, but may have written through
-     * others. So each non-main factory that does not own the part gets a primary-only part, which sends its reads to the primary.
+     * Gives a part without a deployment ID the ID of the factory that owns it, which in doubt is the main one; drops it if none can. The
+     * sender tracked only one factory, but may have written through others, so each other non-main factory gets a primary-only part.
      */
     List<TokenPart> resolveUnidentified(TokenPart part) {
         TokenPartMatcher owner = ownerOf(part);

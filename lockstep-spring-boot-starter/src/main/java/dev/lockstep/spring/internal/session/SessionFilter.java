@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.core.Ordered;
 import org.springframework.http.HttpHeaders;
 import org.springframework.web.filter.OncePerRequestFilter;
+import org.springframework.web.util.WebUtils;
 
 /**
  * A servlet filter for read-your-writes across requests. It restores the user's session from the token in a cookie or header, and returns
@@ -53,6 +54,7 @@ public final class SessionFilter extends OncePerRequestFilter implements Ordered
                 ? existing
                 : new RequestSession(factories, readToken(request));
         request.setAttribute(RequestSession.KEY, session);
+        // The headers may be sent before the chain returns, so the wrappers write the token whenever that may happen.
         Runnable writeToken = () -> writeToken(session, request, response);
         session.bindToThread();
         try {
@@ -69,13 +71,8 @@ public final class SessionFilter extends OncePerRequestFilter implements Ordered
         if (propagation == Propagation.HEADER) {
             return request.getHeader(RequestSession.HEADER);
         }
-        Cookie[] cookies = request.getCookies();
-        for (Cookie cookie : cookies == null ? new Cookie[0] : cookies) {
-            if (cookie.getName().equals(RequestSession.COOKIE)) {
-                return cookie.getValue();
-            }
-        }
-        return null;
+        Cookie cookie = WebUtils.getCookie(request, RequestSession.COOKIE);
+        return cookie == null ? null : cookie.getValue();
     }
 
     private void writeToken(RequestSession session, HttpServletRequest request, HttpServletResponse response) {
@@ -99,7 +96,7 @@ public final class SessionFilter extends OncePerRequestFilter implements Ordered
             return;
         }
         if (others.removeIf(other -> other.startsWith(RequestSession.COOKIE + "="))) {
-            response.setHeader(HttpHeaders.SET_COOKIE, cookie);
+            response.setHeader(HttpHeaders.SET_COOKIE, cookie); // removes all cookies; the API cannot remove just one
             others.forEach(other -> response.addHeader(HttpHeaders.SET_COOKIE, other));
         } else {
             response.addHeader(HttpHeaders.SET_COOKIE, cookie);

@@ -48,7 +48,7 @@ record SessionHttpHandler(
         return cookie == null ? null : cookie.getValue();
     }
 
-    /** Copies the headers now, since Spring 6.1 removes the forwarded ones from the request itself. */
+    /** The request with the user's scheme and path, for the cookie. Copies the headers now, since Spring may remove the forwarded ones. */
     private Supplier<ServerHttpRequest> originalRequest(ServerHttpRequest request) {
         ForwardedHeaderTransformer transformer = forwarded;
         if (transformer == null) {
@@ -69,7 +69,7 @@ record SessionHttpHandler(
 
         private final RequestSession session;
         private final Supplier<ServerHttpRequest> original;
-        private volatile boolean writing;
+        private volatile boolean isTokenActionRegistered;
 
         TokenResponse(ServerHttpResponse response, RequestSession session, ServerHttpRequest request) {
             super(response);
@@ -96,21 +96,21 @@ record SessionHttpHandler(
         }
 
         /**
-         * Registers the token action again after a late action, so that it still runs last. A body may open the web session only when it is
-         * subscribed to.
+         * Spring Session registers its save here, perhaps only when the body is subscribed to, and so after the token's action. The token
+         * must include that write, so its action is registered once more.
          */
         @Override
         public void beforeCommit(Supplier<? extends Mono<Void>> action) {
             super.beforeCommit(action);
-            if (writing) {
+            if (isTokenActionRegistered) {
                 writeTokenBeforeCommit();
             }
         }
 
         private void writeTokenBeforeCommit() {
-            writing = true;
+            isTokenActionRegistered = true;
             if (!isCommitted()) {
-                super.beforeCommit(() -> Mono.fromFuture(session.pendingCalls(), true)
+                super.beforeCommit(() -> Mono.fromFuture(session.pendingCalls(), /* suppressCancel= */ true)
                         .then(Mono.fromCallable(session::tokenIfWritten)
                                 .subscribeOn(Schedulers.boundedElastic())) // it may wait for a server
                         .doOnNext(this::writeToken)
@@ -126,7 +126,7 @@ record SessionHttpHandler(
                 boolean secure = "https".equalsIgnoreCase(clientRequest.getURI().getScheme());
                 ResponseCookie cookie = SessionCookie.of(
                         token, secure, clientRequest.getPath().contextPath().value());
-                getCookies().set(cookie.getName(), cookie); // in place of an earlier one, if there was an error since
+                getCookies().set(cookie.getName(), cookie); // replaces any that an earlier action has set
             }
         }
     }

@@ -17,7 +17,8 @@ import java.util.stream.Stream;
 
 /**
  * The text of the token in a cookie or a header: {@code ID:TOKEN|ID:TOKEN}, with the ID and the {@link SessionToken} of each
- * {@linkplain TokenPart part}. A program without Spring sends a session token without an ID.
+ * {@linkplain TokenPart part}. A session token is {@code 1}, the version, and then {@code ~LABEL~REPLICATION_ID~OFFSET} for each shard,
+ * with a URL-encoded label. A primary-only part is thus {@code ID:1}. A program without Spring sends a session token without {@code ID:}.
  */
 public final class TokenCodec {
 
@@ -46,7 +47,7 @@ public final class TokenCodec {
         }
         String token = text.substring(colon + 1);
         Map<String, Position> positions = positions(SessionToken.parse(token));
-        if (!textOf(positions).equals(token)) {
+        if (!textOf(positions).equals(token)) { // the map has swallowed a repeated label
             throw new IllegalArgumentException("Expected one position for each shard");
         }
         return new TokenPart(deploymentId, positions);
@@ -79,7 +80,7 @@ public final class TokenCodec {
 
     /**
      * Encodes to at most {@link #MAX_LENGTH} characters. Until the text fits, the largest parts lose their positions, so that their
-     * deployments' reads go to the primaries.
+     * deployments' reads go to the primaries. If even that is too long, one primary-only part stands for all deployments.
      *
      * @param onTruncated runs if a part loses its positions
      */

@@ -13,11 +13,14 @@ import java.util.Map;
 import java.util.Objects;
 import org.springframework.util.DigestUtils;
 
-/** Recognizes which parts of a session token belong to the Redis deployment of one connection factory. */
+/**
+ * Recognizes which parts of a session token belong to the Redis deployment of one connection factory. A part does so for certain if it has
+ * this deployment's ID or, as when its sender uses other addresses for the same servers, the replication ID of one of its primaries.
+ *
+ * <p>The deployment ID is a hash of the mode and primary name, followed by a hash of the configured addresses. Addresses tell deployments
+ * apart and survive failovers, whereas bean names differ between services, and most Sentinel groups are called mymaster.
+ */
 public final class TokenPartMatcher {
-    /* The deployment ID is a hash of the mode and primary name, followed by a hash of the configured addresses. Addresses distinguish
-     * deployments and survive failovers, whereas bean names differ between services, and most Sentinel groups are called mymaster. If
-     * another service uses other addresses for the same servers, its parts are matched by replication ID. */
 
     private static final int MODE_DIGITS = 4;
     private static final int ADDRESS_DIGITS = 12;
@@ -86,7 +89,7 @@ public final class TokenPartMatcher {
                         : Map.of(shardName(), positions.values().iterator().next()));
     }
 
-    /** Whether enough is known to apply these parts. A standalone address may still turn out to be a cluster. */
+    /** False until the shards are known. A cluster's part must also wait while a standalone address may yet turn out to be a cluster. */
     boolean isTopologyKnownFor(Collection<TokenPart> parts) {
         boolean undecided = client.mayBeCluster() && !isCluster();
         return !shards().isEmpty() && !(undecided && parts.stream().anyMatch(TokenPart::isFromCluster));
@@ -96,6 +99,7 @@ public final class TokenPartMatcher {
         return client.lockstep().isCluster();
     }
 
+    /** The name of the only shard. Until it is discovered, the name is predicted from the settings. */
     private String shardName() {
         List<Shard> shards = shards();
         return shards.isEmpty()

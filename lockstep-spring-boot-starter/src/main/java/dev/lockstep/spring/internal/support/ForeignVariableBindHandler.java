@@ -20,6 +20,7 @@ import org.springframework.core.env.SystemEnvironmentPropertySource;
 /**
  * Skips an environment variable that has the name of a whole group of settings, which Spring Boot would refuse. It is meant for another
  * program: {@code LOCKSTEP} for a script, or the {@code LOCKSTEP_CACHE_PORT} that Kubernetes sets for a Service named lockstep-cache.
+ * A property fails in the same way if an unescaped colon has cut its name short; this handler then explains that.
  */
 public final class ForeignVariableBindHandler extends AbstractBindHandler {
 
@@ -27,7 +28,7 @@ public final class ForeignVariableBindHandler extends AbstractBindHandler {
 
     private static final ConfigurationPropertyName ROOT = ConfigurationPropertyName.of("lockstep");
 
-    /** In a properties file, all that follows an unescaped colon becomes the value. */
+    /** Matches a value such as {@code *.database=none}, which a properties file reads from {@code lockstep.cache.role:*.database=none}. */
     private static final Pattern REST_OF_NAME = Pattern.compile("[^\\[=]*\\.[^=]+=.*");
 
     /** Avoids repeated warnings, since the starter binds its settings several times. */
@@ -68,7 +69,8 @@ public final class ForeignVariableBindHandler extends AbstractBindHandler {
             }
             return null;
         }
-        // After a failure, the binder neither creates the defaults nor tells the other handlers that it has finished.
+        // The variable is LOCKSTEP itself. After a failure, the binder neither creates the defaults nor tells the other
+        // handlers that it has finished, so do both here.
         Object defaults = new Binder().bindOrCreate(name.toString(), target);
         onFinish(name, target, context, defaults);
         return defaults;

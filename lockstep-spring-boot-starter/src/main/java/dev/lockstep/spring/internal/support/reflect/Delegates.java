@@ -24,14 +24,14 @@ public final class Delegates {
 
     private Delegates() {}
 
-    /** The objects of a type among {@code root} and those that it reaches through objects of the {@code via} types. */
+    /** The objects of a type among {@code root} and its fields. The search also descends into each object of a {@code via} type. */
     public static <T> List<T> find(Object root, Class<T> type, Class<?>... via) {
         Predicate<@Nullable Object> isVia = value -> Stream.of(via).anyMatch(viaType -> viaType.isInstance(value));
         List<Object> reached = new ArrayList<>(List.of(root));
         Set<Object> seen = Collections.newSetFromMap(new IdentityHashMap<>());
         seen.add(root);
         for (int i = 0; i < reached.size(); i++) {
-            if (i == 0 || isVia.test(reached.get(i))) {
+            if (i == 0 || isVia.test(reached.get(i))) { // the root is searched whatever its type
                 fieldValues(reached.get(i)).stream()
                         .flatMap(Delegates::elements)
                         .filter(value -> (type.isInstance(value) || isVia.test(value)) && seen.add(value))
@@ -44,11 +44,12 @@ public final class Delegates {
     /** Whether the object has a map or a collection with elements of this type. */
     public static boolean hasCollectionOf(Object owner, Class<?> type) {
         return fieldValues(owner).stream()
-                .filter(value -> !type.isInstance(value))
+                .filter(value -> !type.isInstance(value)) // a plain field of the type does not count
                 .flatMap(Delegates::elements)
                 .anyMatch(type::isInstance);
     }
 
+    /** Looks through proxies: a Spring proxy yields its target, and a JDK proxy the fields of its handler. */
     private static List<Object> fieldValues(Object owner) {
         Object target = AopProxyUtils.getSingletonTarget(owner);
         if (target != null) {

@@ -7,8 +7,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes the place of a map in which a Hibernate session keeps its entities, and records which keys are looked up. Hibernate has no event
- * for a query's row that it resolves to an entity which it has already. Confined to the session's thread.
+ * Takes the place of a map in which a Hibernate session keeps its entities, and records which keys are looked up. When a query returns the
+ * row of an entity that the session has already, Hibernate fires no event, so only a lookup reveals it. Confined to the session's thread.
  */
 @SuppressWarnings("serial") // Hibernate serializes the entries, not the map
 public final class EntityLookups extends HashMap<Object, Object> {

@@ -19,6 +19,7 @@ import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.event.ContextRefreshedEvent;
+import org.springframework.core.env.Environment;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.util.StringUtils;
@@ -34,9 +35,9 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
 
     private record Report(Map<String, String> entries, boolean hasWarning) {}
 
-    private record FactoryStatus(String text, boolean bypassesLockstep) {
+    private record FactoryStatus(String text, boolean warns) {
         static FactoryStatus bypassing(String reason) {
-            return new FactoryStatus(WITHOUT_LOCKSTEP + reason, true);
+            return new FactoryStatus(WITHOUT_LOCKSTEP + reason, /* warns= */ true);
         }
     }
 
@@ -87,34 +88,22 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
         List<LockstepConnectionFactory> factories = new ArrayList<>();
         boolean allCreated = true;
         boolean hasWarning = false;
-        for (String name : beans.getBeanNamesForType(RedisConnectionFactory.class, true, false)) {
+        for (String name : beans.getBeanNamesForType(RedisConnectionFactory.class, true, /* allowEagerInit= */ false)) {
             boolean created = beans.containsSingleton(name); // a lazy factory stays lazy
             allCreated &= created;
+            // If Redisson's factory could not be replaced, the bean of its replacement is that same factory again.
+            boolean mayBeDuplicate = created && name.equals(RedissonConfiguration.BEAN);
             if (created && beans.getBean(name) instanceof LockstepConnectionFactory factory) {
                 factories.add(factory);
                 entries.put(
                         "factory " + name, "uses Lockstep, " + factory.client().deployment());
-            } else if (!created || !name.equals(RedissonConfiguration.BEAN)) { // or else it is Redisson's own
+            } else if (!mayBeDuplicate) {
                 FactoryStatus status = describeNonLockstepFactory(name, created);
                 entries.put("factory " + name, status.text());
-                hasWarning |= status.bypassesLockstep();
+                hasWarning |= status.warns();
             }
         }
-        // A lazy factory may still use Lockstep, so "no factory uses it" is reported only once all are created.
-        if (allCreated || !factories.isEmpty()) {
-            ignored.putAll(
-                    factories.isEmpty()
-                            ? IgnoredSettings.withoutFactory(context.getEnvironment())
-                            : IgnoredSettings.withFactories(
-                                    factories, context.getEnvironment(), beans.getBean(LockstepProperties.class)));
-        }
-        if (RedissonConfiguration.isRequested(context.getEnvironment())
-                && !beans.containsBeanDefinition(RedissonConfiguration.BEAN)) {
-            ignored.put(
-                    RedissonConfiguration.PROPERTY,
-                    "It applies only if the application's single connection factory is declared as a"
-                            + " RedissonConnectionFactory, without @Primary");
-        }
+        ignored.putAll(settingsIgnoredBy(factories, allCreated));
         caches.forEach((name, text) -> entries.put("cache " + name, text));
         ignored.forEach((property, reason) -> entries.put(IGNORED + property, reason));
         missingFields.forEach((field, consequence) -> entries.put(
@@ -124,6 +113,26 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
         hasWarning |=
                 ignored.keySet().stream().anyMatch(property -> StringUtils.startsWithIgnoreCase(property, "lockstep"));
         return new Report(entries, hasWarning);
+    }
+
+    /** @param allCreated false if a lazy factory may still turn out to use Lockstep */
+    private Map<String, String> settingsIgnoredBy(List<LockstepConnectionFactory> factories, boolean allCreated) {
+        Environment environment = context.getEnvironment();
+        Map<String, String> ignored = new TreeMap<>();
+        if (!factories.isEmpty()) {
+            LockstepProperties properties = beans.getBean(LockstepProperties.class);
+            ignored.putAll(IgnoredSettings.withFactories(factories, environment, properties));
+        } else if (allCreated) {
+            ignored.putAll(IgnoredSettings.withoutFactory(environment));
+        }
+        if (RedissonConfiguration.isRequested(environment)
+                && !beans.containsBeanDefinition(RedissonConfiguration.BEAN)) {
+            ignored.put(
+                    RedissonConfiguration.PROPERTY,
+                    "It applies only if the application's single connection factory is declared as a"
+                            + " RedissonConnectionFactory, without @Primary");
+        }
+        return ignored;
     }
 
     static String join(String first, String second) {
@@ -137,7 +146,7 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
     private FactoryStatus describeNonLockstepFactory(String name, boolean created) {
         Class<?> type = beans.getType(name, false);
         if (type == null || (!created && type.isAssignableFrom(LettuceConnectionFactory.class))) {
-            return new FactoryStatus("not created yet", false);
+            return new FactoryStatus("not created yet", /* warns= */ false);
         }
         if (RedissonConfiguration.isReplaced(type, beans)) {
             String obstacle = created
@@ -152,14 +161,15 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
                             && !List.of(beans.getDependenciesForBean(dependent)).contains(RedissonConfiguration.BEAN))
                     .toList();
             return dependents.isEmpty()
-                    ? new FactoryStatus("replaced by " + RedissonConfiguration.BEAN, false)
+                    ? new FactoryStatus("replaced by " + RedissonConfiguration.BEAN, /* warns= */ false)
                     : FactoryStatus.bypassing("It is still injected into " + String.join(", ", dependents)
                             + ". To use Lockstep there, inject the interface RedisConnectionFactory, without a"
                             + " qualifier");
         }
         if (RedissonConfiguration.isApplicable(beans)
                 && !beans.getBean(LockstepProperties.class).replaceRedissonFactory()) {
-            return new FactoryStatus(WITHOUT_LOCKSTEP + RedissonConfiguration.PROPERTY + " is false", false);
+            String choice = RedissonConfiguration.PROPERTY + " is false";
+            return new FactoryStatus(WITHOUT_LOCKSTEP + choice, /* warns= */ false);
         }
         if (type == LettuceConnectionFactory.class) {
             return FactoryStatus.bypassing(

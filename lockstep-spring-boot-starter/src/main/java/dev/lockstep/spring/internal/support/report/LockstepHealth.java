@@ -11,7 +11,6 @@ import dev.lockstep.topology.Topology;
 import io.lettuce.core.RedisException;
 import java.time.Duration;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.ListableBeanFactory;
@@ -21,8 +20,8 @@ import org.springframework.data.redis.connection.RedisConnection;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 
 /**
- * The Redis health of an application. It is derived from the client's state, so it does not wait for a failover. Only factories that do
- * not use Lockstep are pinged.
+ * The Redis health of an application. It is derived from the client's state, so it does not wait for a failover. Commands are sent only to
+ * ping factories that do not use Lockstep, and to ask a cluster that lacks a primary for its state.
  *
  * @param isUp whether all factories can send commands; to a cluster, at least for some of its slots
  * @param details the state of each shard, the guarantees that the endpoint cannot provide, and the {@link ConfigurationReport}
@@ -34,34 +33,17 @@ public record LockstepHealth(boolean isUp, Map<String, String> details) {
     public static LockstepHealth of(ListableBeanFactory beans) {
         Map<String, RedisConnectionFactory> factories =
                 new LinkedHashMap<>(beans.getBeansOfType(RedisConnectionFactory.class));
-        // Skip a replaced Redisson factory: its replacement reports on the same servers, and a PING would block during
-        // a failover.
+        // Skip a replaced Redisson factory: its replacement covers its servers, and a PING would block in a failover.
         factories.values().removeIf(factory -> RedissonConfiguration.isReplaced(factory.getClass(), beans));
         Map<String, String> details = new LinkedHashMap<>();
         boolean up = true;
         for (Map.Entry<String, RedisConnectionFactory> entry : factories.entrySet()) {
             if (entry.getValue() instanceof LockstepConnectionFactory factory) {
                 String prefix = factories.size() == 1 ? "" : entry.getKey() + " ";
-                factory.client().initialConnection().await();
-                String unavailableReason = factory.lockstep().problem();
-                Topology topology = factory.lockstep().topology();
-                List<Shard> shards = topology.shards();
-                up &= unavailableReason == null || isClusterStateOk(factory.lockstep());
-                shards.forEach(shard -> details.put(prefix + shard.name(), describe(shard)));
-                if (shards.isEmpty()) {
-                    details.put(prefix + "primary", "not discovered yet");
-                }
-                if (unavailableReason != null) {
-                    details.put(prefix + "trouble", unavailableReason);
-                }
-                // Non-null if sentinels that this process cannot reach may have replaced the primary.
-                String isolation = factory.lockstep().isolation();
-                if (isolation != null) {
-                    details.put(prefix + "isolation", isolation);
-                }
-                if (!topology.unkeptPromises().isEmpty()) {
-                    details.put(prefix + "unkeptPromises", Promise.describe(topology.unkeptPromises()));
-                }
+                factory.client().initialConnection().await(); // waits only in the first seconds after the start
+                String problem = factory.lockstep().problem();
+                details.putAll(describe(factory.lockstep(), problem, prefix));
+                up &= problem == null || isClusterStateOk(factory.lockstep());
             } else {
                 String problem = pingFailure(entry.getValue());
                 up &= problem == null;
@@ -105,6 +87,27 @@ public record LockstepHealth(boolean isUp, Map<String, String> details) {
         } catch (RuntimeException e) {
             return NestedExceptionUtils.getMostSpecificCause(e).toString();
         }
+    }
+
+    /** The details of one client, under keys with this prefix. */
+    private static Map<String, String> describe(Lockstep lockstep, @Nullable String problem, String prefix) {
+        Map<String, String> details = new LinkedHashMap<>();
+        Topology topology = lockstep.topology();
+        topology.shards().forEach(shard -> details.put(prefix + shard.name(), describe(shard)));
+        if (topology.shards().isEmpty()) {
+            details.put(prefix + "primary", "not discovered yet");
+        }
+        if (problem != null) {
+            details.put(prefix + "trouble", problem);
+        }
+        String isolation = lockstep.isolation(); // non-null if unreachable sentinels may have replaced the primary
+        if (isolation != null) {
+            details.put(prefix + "isolation", isolation);
+        }
+        if (!topology.unkeptPromises().isEmpty()) {
+            details.put(prefix + "unkeptPromises", Promise.describe(topology.unkeptPromises()));
+        }
+        return details;
     }
 
     private static String describe(Shard shard) {

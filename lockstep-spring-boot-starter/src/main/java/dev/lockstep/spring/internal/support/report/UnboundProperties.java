@@ -82,16 +82,17 @@ public record UnboundProperties(ListableBeanFactory beans, Environment environme
                 Stream.of(properties.getPropertyNames())
                         .map(UNBRACKETED_NAME::matcher)
                         .filter(Matcher::matches)
-                        .forEach(name -> report.put(
-                                name.group(),
-                                "Spring Boot drops special characters outside of brackets. Write "
-                                        + CacheNames.property(name.group(1), name.group(2)) + name.group(3)
-                                        + (name.group(2).contains(":")
-                                                ? " (the backslash is needed only in a .properties file)"
-                                                : "")));
+                        .forEach(name -> report.put(name.group(), bracketAdvice(name)));
             }
         }
         return report;
+    }
+
+    private static String bracketAdvice(Matcher unbracketed) {
+        String cacheName = unbracketed.group(2);
+        return "Spring Boot drops special characters outside of brackets. Write "
+                + CacheNames.property(unbracketed.group(1), cacheName) + unbracketed.group(3)
+                + (cacheName.contains(":") ? " (the backslash is needed only in a .properties file)" : "");
     }
 
     /**
@@ -114,6 +115,11 @@ public record UnboundProperties(ListableBeanFactory beans, Environment environme
                         + String.join(", ", settings);
             }
         }
+        return spellingAdvice(unbound);
+    }
+
+    /** Walks down the property tree along the name's segments, of which the first is {@code lockstep}, until one is unknown. */
+    private String spellingAdvice(String unbound) {
         String[] parts = unbound.split("\\.", -1);
         List<Class<?>> types = boundTypes();
         for (int depth = 1; depth < parts.length && !types.isEmpty(); depth++) {
@@ -148,16 +154,11 @@ public record UnboundProperties(ListableBeanFactory beans, Environment environme
         if (!isAnySet()) {
             return Set.of(); // the usual case; the search below is slow
         }
-        Set<String> unbound = null;
-        for (Class<?> type : boundTypes()) {
-            Set<String> unboundByType = unboundBy(type);
-            if (unbound == null) {
-                unbound = unboundByType;
-            } else {
-                unbound.retainAll(unboundByType);
-            }
-        }
-        return unbound == null ? Set.of() : unbound;
+        List<Set<String>> unboundByType =
+                boundTypes().stream().map(this::unboundBy).toList();
+        Set<String> unbound = unboundByType.isEmpty() ? new TreeSet<>() : new TreeSet<>(unboundByType.getFirst());
+        unboundByType.forEach(unbound::retainAll);
+        return unbound;
     }
 
     private List<Class<?>> boundTypes() {
@@ -185,7 +186,7 @@ public record UnboundProperties(ListableBeanFactory beans, Environment environme
     private Set<String> unboundBy(Class<?> type) {
         Set<String> names = new TreeSet<>();
         try {
-            // The filter leaves out the environment of the process, where other programs' settings may be.
+            // This handler throws with the unbound names. Its filter skips variables, which may be other programs'.
             BindHandler handler =
                     new NoUnboundElementsBindHandler(BindHandler.DEFAULT, new UnboundElementsSourceFilter());
             Binder.get(environment).bind(PREFIX, Bindable.of(type), new ForeignVariableBindHandler(handler));

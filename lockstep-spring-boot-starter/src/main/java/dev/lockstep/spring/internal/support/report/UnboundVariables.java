@@ -29,8 +29,10 @@ import org.springframework.core.env.SystemEnvironmentPropertySource;
 record UnboundVariables(List<Class<?>> types, Collection<String> settings, UnaryOperator<String> propertyAdvice) {
 
     private static final String PREFIX = "LOCKSTEP_";
+    /** The variables that Kubernetes sets for a Service whose name begins with lockstep. */
     private static final Pattern KUBERNETES_SERVICE =
             Pattern.compile(".*_(SERVICE_HOST|SERVICE_PORT_.*|PORT|PORT_\\d+_.*)");
+    /** A setting of one DataSource with an underscore too many: in DATA_SOURCE, or in the bean's name, which is group 1. */
     private static final Pattern DATA_SOURCE_SETTING =
             Pattern.compile("FOLLOW_(?:DATA_SOURCE_|DATASOURCE_(?=.*_.*_))(.+)(_(?:URL|USERNAME|PASSWORD|TABLES))");
 
@@ -68,9 +70,9 @@ record UnboundVariables(List<Class<?>> types, Collection<String> settings, Unary
     private @Nullable String advice(List<String> words) {
         List<String> undashed =
                 settings.stream().map(name -> name.replace("-", "")).toList();
-        if (words.size() > 3
-                && words.get(0).equals("cache")
-                && List.of("follow", "database").contains(words.getLast())) {
+        boolean enablesCache =
+                words.get(0).equals("cache") && List.of("follow", "database").contains(words.getLast());
+        if (enablesCache && words.size() > 3) { // as in CACHE_USER_ROLES_DATABASE
             return "An environment variable cannot refer to a cache whose name contains an underscore. Set"
                     + " lockstep.cache.[" + String.join("_", words.subList(1, words.size() - 1)) + "]."
                     + words.getLast() + " in a file, or in SPRING_APPLICATION_JSON";
@@ -83,9 +85,12 @@ record UnboundVariables(List<Class<?>> types, Collection<String> settings, Unary
         if (undashed.contains(words.get(0))) {
             return words.size() == 1 ? null : propertyAdvice.apply("lockstep." + String.join(".", words));
         }
+        return spellingAdvice(words, undashed);
+    }
+
+    /** A setting's name may span several words. Corrects the longest leading run of words that resembles one, up to an exact match. */
+    private static @Nullable String spellingAdvice(List<String> words, List<String> undashed) {
         String advice = null;
-        // A setting's name may span several words. Use the longest leading run of words that resembles one, but stop
-        // at an exact match.
         for (int length = 1; length <= words.size(); length++) {
             String typed = String.join("", words.subList(0, length));
             List<String> nearest = Spelling.nearest(typed, undashed);
