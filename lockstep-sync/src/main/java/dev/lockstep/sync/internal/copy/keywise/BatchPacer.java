@@ -53,11 +53,7 @@ final class BatchPacer {
         }
     }
 
-    /**
-     * Call this after each iteration of the worker's loop.
-     *
-     * @param wantsMore whether that iteration could have used a larger batch
-     */
+    /** Call this after each iteration of the worker's loop, with whether that iteration could have used a larger batch. */
     void adjustBatchSize(boolean wantsMore) {
         if (waitedNanos > MAX_WAIT_NANOS) {
             batchSize = Math.max(1, batchSize / 2);

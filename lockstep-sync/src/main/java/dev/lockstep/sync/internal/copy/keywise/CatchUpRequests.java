@@ -5,33 +5,33 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks callers that wait until a key-by-key copy has applied all earlier writes. Each request waits for a round, if one is needed, and
- * then for the queue of changed keys. Serves one worker until it reconnects, and is confined to its thread.
+ * Decides when one worker has done its part of each catch-up request: when it has copied every write to its slots that preceded the
+ * request. Serves one session, and is confined to the worker's thread.
  */
 final class CatchUpRequests {
 
-    /* The source reports changed keys through change feeds. A request starts only after a barrier on those feeds and a read of the command
-     * statistics. By then each earlier change is queued, or a round is requested for it. The request then waits for three things in turn:
-     * 1. The last requested round. After a gap (lost notifications), it starts over with the first round after the gap.
-     * 2. One more round if the source was flushed meanwhile, since the target may keep a key that vanished before it was scanned. Later
-     * flushes are ignored: they hide no earlier write, and could delay the request forever.
-     * 3. The keys queued so far, including those that the round could not read. */
-
-    /** A request that suspends the throttling of large-key reads. */
     static final class Urgent extends CompletableFuture<Void> {}
 
-    private static final class WaitState {
-        long requiredRound;
-        /** Whether {@link #requiredRound} has already been extended for flushes. */
-        boolean coversFlush;
-        /** The last dirty-key entry to wait for; null until the round has completed. */
-        @Nullable
-        Long requiredSequence;
+    /** What a request waits for, in this order. At its start, each earlier change is queued, or has a round requested for it. */
+    private enum Stage {
+        /** The last round that was requested before the start. After a gap, the request starts over with the first round after the gap. */
+        ROUND,
+        /**
+         * One more round, if the source was flushed meanwhile: the target may keep a key that vanished before it was scanned. Later flushes
+         * are ignored, since they hide no earlier write, and could delay the request forever.
+         */
+        ROUND_AFTER_FLUSH,
+        /** The keys that were queued by the end of that round, including those that the round could not read. */
+        QUEUED_KEYS,
+        FULFILLED
+    }
 
-        boolean isFulfilled;
+    private static final class WaitState {
+        Stage stage = Stage.ROUND;
+        long requiredRound;
+        long requiredSequence;
 
         WaitState(long requiredRound) {
             this.requiredRound = requiredRound;
@@ -65,13 +65,13 @@ final class CatchUpRequests {
                 .toList();
     }
 
-    /** Starts requests that were made before the latest barrier on the change feeds. */
-    void start(List<CompletableFuture<Void>> requestsBeforeBarrier) {
-        requestsBeforeBarrier.forEach(request -> stateByRequest.put(request, new WaitState(rounds.lastRequested())));
+    /** Call it only when each change that preceded these requests is queued, or has a round requested for it. */
+    void start(List<CompletableFuture<Void>> newRequests) {
+        newRequests.forEach(request -> stateByRequest.put(request, new WaitState(rounds.lastRequested())));
     }
 
     boolean areStartedFulfilled() {
-        return stateByRequest.values().stream().allMatch(state -> state.isFulfilled);
+        return stateByRequest.values().stream().allMatch(state -> state.stage == Stage.FULFILLED);
     }
 
     /** Whether an {@link Urgent} request is open, also one that has not begun. */
@@ -81,30 +81,27 @@ final class CatchUpRequests {
 
     /** Reports the fulfilled requests. Call it only when every key taken from the queue has been copied. */
     void completeFulfilled() {
-        stateByRequest.forEach((request, state) -> {
-            if (state.isFulfilled) {
-                return;
-            }
-            if (state.requiredRound < rounds.firstAfterGap()) { // lost notifications may include keys that it waits for
-                state.requiredRound = rounds.firstAfterGap();
-                state.coversFlush = false;
-                state.requiredSequence = null;
-            }
-            if (rounds.hasCompleted(state.requiredRound) && !state.coversFlush) {
-                state.requiredRound = Math.max(state.requiredRound, rounds.firstAfterGapOrFlush());
-                state.coversFlush = true;
-            }
-            if (rounds.hasCompleted(state.requiredRound)) {
-                if (state.requiredSequence == null) {
-                    state.requiredSequence = dirtyKeys.latestSequence();
-                }
-                if (dirtyKeys.isDrainedUpTo(state.requiredSequence)) {
-                    state.isFulfilled = true;
-                    onFulfilled.accept(request);
-                }
-            }
-        });
+        stateByRequest.forEach(this::advance);
         requests.removeIf(CompletableFuture::isDone);
         stateByRequest.keySet().removeIf(CompletableFuture::isDone);
+    }
+
+    private void advance(CompletableFuture<Void> request, WaitState state) {
+        if (state.stage != Stage.FULFILLED && state.requiredRound < rounds.firstAfterGap()) {
+            state.requiredRound = rounds.firstAfterGap();
+            state.stage = Stage.ROUND;
+        }
+        if (state.stage == Stage.ROUND && rounds.hasCompleted(state.requiredRound)) {
+            state.requiredRound = Math.max(state.requiredRound, rounds.firstAfterGapOrFlush());
+            state.stage = Stage.ROUND_AFTER_FLUSH;
+        }
+        if (state.stage == Stage.ROUND_AFTER_FLUSH && rounds.hasCompleted(state.requiredRound)) {
+            state.requiredSequence = dirtyKeys.latestSequence();
+            state.stage = Stage.QUEUED_KEYS;
+        }
+        if (state.stage == Stage.QUEUED_KEYS && dirtyKeys.isDrainedUpTo(state.requiredSequence)) {
+            state.stage = Stage.FULFILLED;
+            onFulfilled.accept(request);
+        }
     }
 }

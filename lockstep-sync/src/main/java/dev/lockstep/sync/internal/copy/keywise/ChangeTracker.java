@@ -20,13 +20,15 @@ import java.util.Objects;
 import java.util.Set;
 
 /**
- * Finds the source keys that a key-by-key copy must read again. Change feeds add keys to the dirty-key queue, and command statistics reveal
- * changes that feeds omit. After a gap it requests a round. Serves one worker until it reconnects, and is confined to its thread.
+ * Finds the source keys that one worker must read again. Serves one session, and is confined to the worker's thread.
+ *
+ * <p>The change feeds add most such keys to the dirty-key queue. Some commands, such as XACK and SWAPDB, cause no notification, so this
+ * class also polls the source's command statistics. Whenever it cannot name the changed keys, it requests a round.
  */
 final class ChangeTracker implements AutoCloseable {
 
     private enum FeedTrust {
-        /** The feeds may be switched off, or report only some commands. */
+        /** The source hides its settings, so the feeds may be off or incomplete. A round must show that they work. */
         UNPROVEN,
         TRUSTED,
         /** There is no feed, or it has failed to report a change. */
@@ -39,9 +41,7 @@ final class ChangeTracker implements AutoCloseable {
     private final SourcePrimaries source;
     private final Set<Integer> databases;
     private final KeySelection selection;
-    /** Records the keys written since a reported flush. Any other key that still exists shows that its database was not flushed. */
     private final FlushTracker flushes = new FlushTracker();
-
     private final DirtyKeyQueue dirtyKeys;
     /** The streams and HyperLogLogs, which can change without a notification. */
     private final SilentlyChangingKeys silentKeys;
@@ -49,9 +49,7 @@ final class ChangeTracker implements AutoCloseable {
     private final RoundSchedule rounds;
     private final ChangeDetection.Kind feedKind;
     private final ServerAccess access;
-    /** The two redundant feed connections to each primary. */
     private final Map<Primary, NodeFeeds> feeds = new LinkedHashMap<>();
-
     private final boolean isFeedConfigVerified;
     private final Map<Primary, CommandCounts> commandCountsByPrimary = new HashMap<>();
     private FeedTrust trust;
@@ -90,8 +88,8 @@ final class ChangeTracker implements AutoCloseable {
                 feeds.computeIfAbsent(primary, this::newFeeds);
             }
         }
-        if (feeds.size() > source.primaries().size()
-                || commandCountsByPrimary.size() > source.primaries().size()) {
+        int primaryCount = source.primaries().size();
+        if (feeds.size() > primaryCount || commandCountsByPrimary.size() > primaryCount) {
             for (Primary primary : List.copyOf(feeds.keySet())) {
                 if (!source.primaries().contains(primary)) {
                     Objects.requireNonNull(feeds.remove(primary)).close();
@@ -106,26 +104,27 @@ final class ChangeTracker implements AutoCloseable {
         return new NodeFeeds(opener, dirtyKeys, flushes, selection);
     }
 
-    /** Replaces broken feeds, and requests a round if reports may be missing. */
+    /** Opens missing and broken feeds. Requests a round after a gap, and after a flush that may have hit a copied database. */
     void repairFeeds() throws RetryLaterException, InterruptedException {
         syncFeedsWithPrimaries();
-        boolean wasFlushReported = flushes.advance();
+        boolean wasFlushReported = flushes.takeNewFlushes();
         if (wasFlushReported && !flushesSparedCopiedDatabases()) {
             rounds.onFlush();
         }
-        // There is a gap if all feeds of a primary were down, or if the queue has dropped its entries.
-        boolean gap = false;
+        boolean wereFeedsDown = false;
         for (NodeFeeds node : feeds.values()) {
-            gap |= node.repair();
+            wereFeedsDown |= node.repair();
         }
-        if (dirtyKeys.takeGap() || gap) {
+        boolean hasQueueOverflowed = dirtyKeys.takeGap();
+        if (wereFeedsDown || hasQueueOverflowed) {
             rounds.onGap();
         }
     }
 
     /**
      * Whether the latest flushes have certainly emptied only databases that are not copied. A flush notification names no database, so this
-     * samples each copied database for a key that is older than the flush. A feed that fails here causes a gap.
+     * samples the keys of each copied database. A key that exists, and that no feed has reported as written since the flush, has survived
+     * it.
      */
     private boolean flushesSparedCopiedDatabases() throws RetryLaterException, InterruptedException {
         if (!areFeedsTrusted()) {
@@ -140,24 +139,21 @@ final class ChangeTracker implements AutoCloseable {
                 }
             }
         }
-        awaitFence();
+        awaitDelivery(); // if a feed fails here, the gap causes a round anyway
         return pages.stream().allMatch(page -> page.stream().anyMatch(key -> flushes.predatesFlush(key.name())));
     }
 
-    /** Call it each second, after {@link #readCounters} has shown that the primaries answer. Returns whether all feeds had answered. */
+    /** Call it each second, right after {@link #pollCommandStats}. Returns whether all feeds answered the last ping. */
     boolean pingFeeds() {
         boolean hadAnswered = feeds.values().stream().allMatch(NodeFeeds::hasAnswered);
         feeds.values().forEach(NodeFeeds::ping);
         return hadAnswered;
     }
 
-    /**
-     * Reads the source's command statistics, and queues the keys that may have changed unreported. Returns whether functions may have
-     * changed.
-     */
-    boolean readCounters() throws RetryLaterException, InterruptedException {
+    /** Queues the keys that may have changed without a notification, or requests a round. Returns whether functions may have changed. */
+    boolean pollCommandStats() throws RetryLaterException, InterruptedException {
         if (!commandCountsByPrimary.keySet().containsAll(source.primaries())) {
-            repairFeeds(); // its feeds must be open before the round that a new primary causes
+            repairFeeds(); // a new primary causes a round below, and its feeds must be open before that
         }
         // Keyspace notifications can be switched off at run time, so check the setting again.
         if (feedKind == ChangeDetection.Kind.EVENTS
@@ -183,24 +179,22 @@ final class ChangeTracker implements AutoCloseable {
         } else if (unreported.contains(Unreported.FLUSH)) {
             rounds.onFlush();
         }
-        // Queue all keys of each affected kind. If there were too many of them to track, only a round finds the
-        // changes.
         for (Unreported keyKind : List.of(Unreported.STREAMS, Unreported.HYPERLOGLOGS)) {
             if (unreported.contains(keyKind) && !silentKeys.queueAllOfKind(keyKind, dirtyKeys)) {
-                rounds.request();
+                rounds.request(); // there are too many such keys to know them all
             }
         }
         return unreported.contains(Unreported.FUNCTIONS);
     }
 
-    /** A barrier: returns when every earlier change is in the dirty-key queue, or a round has been requested for it. */
+    /** Returns when every change that the feeds should have reported by now is queued, or has a round requested for it. */
     void awaitNotifications() throws RetryLaterException, InterruptedException {
-        awaitFence();
+        awaitDelivery();
         repairFeeds();
     }
 
     /** Waits until every feed has delivered the notifications that the source has sent so far. */
-    private void awaitFence() throws InterruptedException {
+    private void awaitDelivery() throws InterruptedException {
         feeds.values().forEach(NodeFeeds::beginFence);
         for (NodeFeeds node : feeds.values()) {
             node.awaitFence();
@@ -214,39 +208,43 @@ final class ChangeTracker implements AutoCloseable {
                 provablySeesAllChanges() && silentKeys.isComplete());
     }
 
-    /** Whether the feeds are taken to report each change that their kind can report. */
+    /** Whether there are feeds, and they are relied on. Commands without a notification may still go unnoticed. */
     boolean areFeedsTrusted() {
         return trust == FeedTrust.TRUSTED;
     }
 
-    /** Whether feeds and command counts together reveal every change. If not, only a round does. */
+    /** Whether the feeds are trusted, and command statistics reveal what they omit. If not, only a round finds every change. */
     boolean seesAllChanges() {
-        return areFeedsTrusted() && commandCountsByPrimary.values().stream().allMatch(CommandCounts::areAvailable);
+        return areFeedsTrusted() && hasCommandStats();
     }
 
-    /** As {@link #seesAllChanges}, and the source's settings confirm it. Otherwise events may be on for some commands only. */
+    /** As {@link #seesAllChanges}, and the trust rests on the source's settings, not merely on a round that found nothing amiss. */
     boolean provablySeesAllChanges() {
         return isFeedConfigVerified && seesAllChanges();
     }
 
     /**
-     * Whether a round can test the feeds: whether a change that the round finds, and that no feed reported, proves the feeds unreliable. It
-     * does not if a gap or flush is still unrepaired, or without command counts, when FLUSHDB or SWAPDB may be the cause.
+     * Whether the feeds would be to blame if a round found an unreported change now. They would not if a gap or a flush could explain it,
+     * or a FLUSHDB or SWAPDB that nobody can see without command statistics.
      */
     boolean canAuditFeeds() {
-        return trust != FeedTrust.NONE
-                && rounds.hasCompletedSinceGapOrFlush()
-                && commandCountsByPrimary.values().stream().allMatch(CommandCounts::areAvailable);
+        return trust != FeedTrust.NONE && rounds.hasCompletedSinceGapOrFlush() && hasCommandStats();
     }
 
+    private boolean hasCommandStats() {
+        return commandCountsByPrimary.values().stream().allMatch(CommandCounts::areAvailable);
+    }
+
+    /** Relies on rounds alone from now on. Feeds that were trusted may have missed other changes too, which is a gap. */
     void distrustFeeds() {
+        if (areFeedsTrusted()) {
+            rounds.onGap();
+        }
         trust = FeedTrust.NONE;
     }
 
-    /**
-     * Call this when a complete round has found no unreported change. Unproven feeds become trusted if every primary has reported a key.
-     */
-    void trustFeeds() {
+    /** Call it when a complete round has found no unreported change. That proves the feeds only if every primary has reported some key. */
+    void onAuditPassed() {
         if (trust == FeedTrust.UNPROVEN && feeds.values().stream().allMatch(NodeFeeds::hasReportedKeys)) {
             trust = FeedTrust.TRUSTED;
         }

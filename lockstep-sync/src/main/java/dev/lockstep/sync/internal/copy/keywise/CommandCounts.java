@@ -41,7 +41,10 @@ record CommandCounts(Map<String, Long> calls) {
         return !calls.isEmpty();
     }
 
-    /** What the commands since an earlier reading of the same server may have changed, beyond what this kind of feed reports. */
+    /**
+     * What the commands since an earlier sample of the same server may have changed unreported. No feed reports SWAPDB, consumer groups or
+     * functions. Client tracking reports flushes, and the cache that PFCOUNT writes into its key, but keyspace notifications do not.
+     */
     Set<Unreported> unreportedChangesSince(CommandCounts before, ChangeDetection.Kind feed) {
         if (wereReset(before)) {
             return Set.of(Unreported.EVERYTHING);

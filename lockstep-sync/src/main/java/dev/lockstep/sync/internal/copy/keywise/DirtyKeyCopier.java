@@ -20,9 +20,9 @@ import java.util.Set;
 import java.util.function.BiPredicate;
 
 /**
- * Drains the queue of changed ("dirty") keys of a key-by-key copy, and copies them to the target. A large key is <em>deferred</em> until
- * the {@link DumpBudget}, which limits the load on the source, allows another read. A key that cannot be read right now is
- * <em>postponed</em> for a retry. Serves one session, and is confined to one thread.
+ * Takes keys from the dirty-key queue, and copies them to the target. It puts two kinds of keys back: a large key is deferred until the
+ * {@link DumpBudget} allows another read, and a key whose slot is moving is postponed for a retry. Serves one session, and is confined to
+ * one thread.
  */
 final class DirtyKeyCopier {
 
@@ -54,9 +54,8 @@ final class DirtyKeyCopier {
      * Copies the next batch, and returns how many queue entries it took.
      *
      * @param urgent whether large keys are read without deferral
-     * @param sequenceAtRoundEnd the queue's latest sequence number at the end of a complete scan of all keys. It is used to skip needless
-     *     deletions. If a key was queued after that scan, the target can have it only if this session wrote it. If it was queued earlier,
-     *     the target may still have it from before this session, because a client deleted it at the source before the scan read it
+     * @param sequenceAtRoundEnd the queue's sequence number when a round had removed all stale keys from the target; Long.MAX_VALUE if none
+     *     has yet. A key that was queued later can be in the target only if this session wrote it, which saves needless deletions
      */
     int copyBatch(int maxKeys, boolean urgent, long sequenceAtRoundEnd)
             throws RetryLaterException, InterruptedException {
@@ -66,8 +65,8 @@ final class DirtyKeyCopier {
             source.databases().values().forEach(databases::addAll); // the change may be the first key of a new database
         }
         Map<DatabaseKey, DirtyKey> keys = resolveDatabases(taken);
-        // An entry is either confirmed (the key has changed) or suspected (a stream or HyperLogLog that may have
-        // changed without a notification). Skip a suspected key if a cheap fingerprint of its value is unchanged.
+        // A suspected key is a stream or HyperLogLog that may have changed without a notification. Skip it if a cheap
+        // summary of its value is unchanged. All remaining keys count as changed.
         List<DatabaseKey> suspected = sortedByDatabase(keys).stream()
                 .filter(key -> entryOf(key, keys).suspected())
                 .toList();
@@ -85,7 +84,7 @@ final class DirtyKeyCopier {
         return taken.size() + deferred.size();
     }
 
-    /** Expands entries without a database to all known databases, and drops the keys that are not selected. */
+    /** Drops the keys that are not selected. Client tracking names no database, so such an entry stands for that name in each database. */
     private Map<DatabaseKey, DirtyKey> resolveDatabases(List<DirtyKey> taken) {
         Map<DatabaseKey, DirtyKey> keys = new LinkedHashMap<>();
         for (DirtyKey entry : taken) {
@@ -125,21 +124,24 @@ final class DirtyKeyCopier {
         if (keys.isEmpty()) {
             return;
         }
-        // After a large read, a shard has a cooldown in which the budget admits no further large key. Note when each
-        // cooldown ended, to compute below how long it delayed each change.
+        // The reads below start new cooldowns, so first note the end of those that these keys have waited for.
         Map<String, Long> cooldownEndByShard = new HashMap<>();
         for (Primary primary : source.primaries()) {
             long endNanos = shared.dumpBudget().cooldownEndNanos(primary.shard(), clocks.nowNanos());
             cooldownEndByShard.put(primary.shard(), endNanos);
         }
         Outcome outcome = copyAndCharge(sortedByDatabase(keys), Origin.DIRTY);
-        // Requeue as confirmed changes, to force a full read: the cheap summary check could miss the change.
+        // Requeue as confirmed changes, since the summary of a merely suspected key could miss the change.
         outcome.unread()
                 .forEach(key -> dirtyKeys.postpone(key, entryOf(key, keys).confirmed()));
         dirtyKeys.finishBatch();
-        // Warn of hot keys, which are too large for how often they change. A wait counts only if the value really
-        // differed.
-        for (ReadCost cost : outcome.costs()) {
+        warnOfHotKeys(outcome.costs(), keys, cooldownEndByShard);
+    }
+
+    /** A hot key is too large for how often it changes. Its wait for the cooldown counts only if its value really differed. */
+    private void warnOfHotKeys(
+            List<ReadCost> costs, Map<DatabaseKey, DirtyKey> keys, Map<String, Long> cooldownEndByShard) {
+        for (ReadCost cost : costs) {
             long dirtySinceNanos = entryOf(cost.key(), keys).sinceNanos();
             long waitedNanos = cost.differed()
                     ? cooldownEndByShard.getOrDefault(cost.shard(), dirtySinceNanos) - dirtySinceNanos

@@ -14,18 +14,17 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The source keys that a key-by-key copy must read again: deduplicated, oldest first, in bounded memory. Change notifications fill the
- * queue, and one worker drains it. Thread-safe.
+ * The source keys that one worker must read again: deduplicated, oldest first, in bounded memory. The change feeds fill it. Thread-safe.
  *
  * <p>A new entry is <em>waiting</em>. Once the worker has taken it, it is <em>in flight</em> until the batch ends. The worker may put it
- * back as <em>postponed</em> (the key could not be read, and is retried soon) or as <em>deferred</em> (the key is large, and reads of large
- * keys are rate-limited).
+ * back as <em>postponed</em> (the key's slot is moving, so it is retried soon) or as <em>deferred</em> (the key is large).
+ *
+ * <p>The queue also measures the {@link Backlog} that the user sees. An entry that is in flight or was dropped still counts for that.
  */
 final class DirtyKeyQueue {
 
-    /* An entry is removed before its key is read, so a change after the read adds a new one. Producers must never block, because unread
-     * notifications fill the source's memory. So on overflow all entries are dropped. That is a gap, which the worker repairs with a full
-     * scan. */
+    /* An entry is removed before its key is read, so a change after the read adds a new one. The feeds must never block, because unread
+     * notifications fill the source's memory. So on overflow all entries are dropped, which is a gap. */
 
     /** The database of a key whose notification does not name one. */
     static final int ANY_DATABASE = -1;
@@ -66,9 +65,9 @@ final class DirtyKeyQueue {
      */
     record Backlog(long totalBytes, long pendingBytes, long lagNanos) {}
 
-    private record Deferred(DirtyKey entry, long bytes) {}
+    private record Deferred(DirtyKey entry, long valueBytes) {}
 
-    /** Totals of entries that have left the queue, but whose keys are not copied yet. */
+    /** The backlog of entries that have left the queue, but whose keys are not copied yet. Its time is null while it has none. */
     private static final class Unfinished {
         long bytes;
 
@@ -94,11 +93,7 @@ final class DirtyKeyQueue {
     private final LongAdder heapBytesOfAllQueues;
     private final LongSupplier nanoClock;
     private final Map<DatabaseKey, DirtyKey> waiting = new LinkedHashMap<>();
-
-    /** Keys that no node served, because their slots are moving. */
     private final Map<DatabaseKey, DirtyKey> postponed = new LinkedHashMap<>();
-
-    /** Large keys that wait for read budget, in order. */
     private final Map<DatabaseKey, Deferred> deferred = new LinkedHashMap<>();
 
     private Unfinished inFlight = new Unfinished();
@@ -107,7 +102,7 @@ final class DirtyKeyQueue {
     private long postponedAtNanos;
     private long latestSequence;
     private long totalBytes;
-    private long waitingBytes;
+    private long queuedBytes;
     private boolean hasGap;
     private boolean woken;
 
@@ -120,12 +115,12 @@ final class DirtyKeyQueue {
     }
 
     synchronized void add(DatabaseKey key) {
-        add(key, false);
+        add(key, /* suspected= */ false);
     }
 
     /** Adds a key that may have changed. */
     synchronized void addSuspected(DatabaseKey key) {
-        add(key, true);
+        add(key, /* suspected= */ true);
     }
 
     private void add(DatabaseKey key, boolean suspected) {
@@ -135,7 +130,7 @@ final class DirtyKeyQueue {
                     ? new DirtyKey(key, ++latestSequence, nanoClock.getAsLong(), suspected)
                     : existing.confirmed();
             totalBytes += backlogBytes(entry);
-            account(waiting.put(key, entry), entry);
+            updateSizesOrOverflow(waiting.put(key, entry), entry);
             wake();
         }
     }
@@ -143,15 +138,17 @@ final class DirtyKeyQueue {
     /**
      * Keeps a key that could not be read, to retry it soon.
      *
-     * @param original the entry whose position it keeps; null for a new position
+     * @param original the entry that was taken for it, whose age it keeps; null if a round has found the key
      */
     synchronized void postpone(DatabaseKey key, @Nullable DirtyKey original) {
         postponedAtNanos = nanoClock.getAsLong();
-        DirtyKey entry =
-                original == null ? new DirtyKey(key, ++latestSequence, postponedAtNanos, false) : original.withKey(key);
+        DirtyKey entry = original == null
+                ? new DirtyKey(key, ++latestSequence, postponedAtNanos, /* suspected= */ false)
+                : original.withKey(key);
         DirtyKey existing = postponed.get(key);
-        totalBytes += original == null && existing == null ? backlogBytes(entry) : 0;
-        account(existing, postponed.merge(key, entry, DirtyKey::merge));
+        boolean isNewChange = original == null && existing == null;
+        totalBytes += isNewChange ? backlogBytes(entry) : 0;
+        updateSizesOrOverflow(existing, postponed.merge(key, entry, DirtyKey::merge));
     }
 
     /** Puts back the entry of a large key, for {@link #takeDeferred}. */
@@ -159,20 +156,20 @@ final class DirtyKeyQueue {
         Deferred existing = deferred.get(entry.key());
         DirtyKey kept = existing == null ? entry : existing.entry().merge(entry);
         deferred.put(entry.key(), new Deferred(kept, bytes));
-        account(existing == null ? null : existing.entry(), kept);
+        updateSizesOrOverflow(existing == null ? null : existing.entry(), kept);
     }
 
     /** As {@link #defer}, for a large key that has no entry, and may have changed at any time since {@code sinceNanos}. */
     synchronized void deferSuspected(DatabaseKey key, long bytes, long sinceNanos) {
-        defer(new DirtyKey(key, ++latestSequence, sinceNanos, true), bytes);
+        defer(new DirtyKey(key, ++latestSequence, sinceNanos, /* suspected= */ true), bytes);
     }
 
-    /** Updates the size totals for a removed or added entry, or both. Drops all entries if the memory limit is exceeded. */
-    private void account(@Nullable DirtyKey removed, @Nullable DirtyKey added) {
-        waitingBytes += backlogBytes(added) - backlogBytes(removed);
+    /** Accounts for a removed entry, an added one, or both. Drops all entries if the memory limit is exceeded. */
+    private void updateSizesOrOverflow(@Nullable DirtyKey removed, @Nullable DirtyKey added) {
+        queuedBytes += backlogBytes(added) - backlogBytes(removed);
         heapBytes += heapBytesOf(added) - heapBytesOf(removed);
         heapBytesOfAllQueues.add(heapBytesOf(added) - heapBytesOf(removed));
-        // Never on a removal, whose caller is iterating.
+        // A removal must not drop the entries, since its caller is iterating over them.
         if (added != null && heapBytes > guaranteedBytes && heapBytesOfAllQueues.sum() > maxBytes) {
             dropAll();
         }
@@ -187,7 +184,7 @@ final class DirtyKeyQueue {
         return entry == null ? 0 : ENTRY_OVERHEAD_BYTES + entry.key().name().remaining();
     }
 
-    /** Drops all entries, and records a gap. The full scan that follows reads their keys too. */
+    /** Drops all entries, and records a gap. The round that follows reads their keys too. */
     synchronized void dropAll() {
         Stream.concat(waiting.values().stream(), postponedAndDeferred()).forEach(dropped::add);
         dropped.add(inFlight.bytes, inFlight.sinceNanos);
@@ -195,21 +192,21 @@ final class DirtyKeyQueue {
         waiting.clear();
         postponed.clear();
         deferred.clear();
-        waitingBytes = 0;
+        queuedBytes = 0;
         heapBytesOfAllQueues.add(-heapBytes);
         heapBytes = 0;
         hasGap = true;
         wake();
     }
 
-    /** Call this when a full scan has ended since the last {@link #takeGap}. The dropped entries then leave the backlog. */
+    /** Call this when a round has made up for every gap that {@link #takeGap} has returned. The dropped entries then leave the backlog. */
     synchronized void onCaughtUp() {
         if (!hasGap) {
             dropped = new Unfinished();
         }
     }
 
-    /** Whether entries were dropped since the last call. If so, the caller must request a full scan. */
+    /** Whether entries were dropped since the last call. If so, the caller must request a round. */
     synchronized boolean takeGap() {
         boolean hadGap = hasGap;
         hasGap = false;
@@ -220,7 +217,7 @@ final class DirtyKeyQueue {
     synchronized List<DirtyKey> take(int maxKeys) {
         List<DirtyKey> batch = new ArrayList<>();
         if (nanoClock.getAsLong() - postponedAtNanos >= RETRY_NANOS) {
-            take(postponed, (maxKeys + 1) / 2, batch);
+            take(postponed, (maxKeys + 1) / 2, batch); // at most half, so that retries cannot starve new entries
         }
         take(waiting, maxKeys, batch);
         return batch;
@@ -233,17 +230,13 @@ final class DirtyKeyQueue {
         }
     }
 
-    /**
-     * As {@link #take}, for deferred entries.
-     *
-     * @param admits whether a key of this size may be read
-     */
+    /** As {@link #take}, for the deferred entries whose key and size in bytes pass the test. */
     synchronized List<DirtyKey> takeDeferred(int maxKeys, BiPredicate<DatabaseKey, Long> admits) {
         List<DirtyKey> batch = new ArrayList<>();
         for (Iterator<Deferred> iterator = deferred.values().iterator();
                 iterator.hasNext() && batch.size() < maxKeys; ) {
             Deferred next = iterator.next();
-            if (admits.test(next.entry().key(), next.bytes())) {
+            if (admits.test(next.entry().key(), next.valueBytes())) {
                 iterator.remove();
                 batch.add(markInFlight(next.entry()));
             }
@@ -252,7 +245,7 @@ final class DirtyKeyQueue {
     }
 
     private DirtyKey markInFlight(DirtyKey entry) {
-        account(entry, null);
+        updateSizesOrOverflow(entry, null);
         inFlight.add(entry);
         return entry;
     }
@@ -278,7 +271,7 @@ final class DirtyKeyQueue {
         return !hasGap && oldestCandidates().allMatch(entry -> entry.sequence() > sequence);
     }
 
-    /** A subset of the entries that includes the oldest. */
+    /** A subset of the entries that includes the oldest. Only the waiting entries are in order, so their first one suffices. */
     private Stream<DirtyKey> oldestCandidates() {
         return Stream.concat(waiting.values().stream().limit(1), postponedAndDeferred());
     }
@@ -296,8 +289,8 @@ final class DirtyKeyQueue {
                 .mapToLong(sinceNanos -> sinceNanos == null ? 0 : nowNanos - sinceNanos)
                 .max()
                 .orElse(0);
-        // An entry that is put back briefly counts twice, and one for ANY_DATABASE once per database.
-        return new Backlog(totalBytes, Math.min(totalBytes, waitingBytes + inFlight.bytes + dropped.bytes), lagNanos);
+        // Capped, because an entry that was put back briefly counts twice, and one for ANY_DATABASE once per database.
+        return new Backlog(totalBytes, Math.min(totalBytes, queuedBytes + inFlight.bytes + dropped.bytes), lagNanos);
     }
 
     /** Waits for a new entry or {@link #wake}, unless one came since the last call. */

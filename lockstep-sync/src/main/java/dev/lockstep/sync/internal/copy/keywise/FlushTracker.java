@@ -14,7 +14,7 @@ final class FlushTracker {
     private static final int MAX_BYTES = 4 << 20;
     private static final int ENTRY_OVERHEAD_BYTES = 120;
 
-    /** The names that were written since a flush. */
+    /** The names that were written since a flush. Beyond MAX_BYTES the set is incomplete, and proves nothing. */
     private static final class WrittenKeys {
         final Set<ByteBuffer> names = new HashSet<>();
         long bytes;
@@ -26,7 +26,7 @@ final class FlushTracker {
         }
     }
 
-    /** For flushes that {@link #advance} has not picked up yet; null if there are none. */
+    /** For flushes that {@link #takeNewFlushes} has not picked up yet; null if there are none. */
     private @Nullable WrittenKeys pending;
     /** For the flushes being examined; null if there are none. */
     private @Nullable WrittenKeys current;
@@ -45,15 +45,15 @@ final class FlushTracker {
     }
 
     /** Moves on to the flushes that were reported since the last call. Returns whether there are any. */
-    synchronized boolean advance() {
+    synchronized boolean takeNewFlushes() {
         current = pending;
         pending = null;
         return current != null;
     }
 
     /**
-     * Whether a key that the source had after {@link #advance} is older than those flushes. All notifications up to that read must have
-     * been received.
+     * Whether a key has survived the flushes being examined. The caller must have seen the key at the source after {@link #takeNewFlushes},
+     * and must then have waited for the feeds to deliver their notifications.
      */
     synchronized boolean predatesFlush(ByteBuffer name) {
         return current != null && current.bytes <= MAX_BYTES && !current.names.contains(name);

@@ -36,7 +36,7 @@ final class FunctionLibraryCopier {
     /** One worker at a time changes the target's libraries. */
     private final ReentrantLock lock = new ReentrantLock();
 
-    /** What each worker has last seen at its primaries. Guarded by the lock. */
+    /** The code of each library, by name, as each worker has last seen it at its primaries. Guarded by the lock. */
     private final IdentityHashMap<WorkerPartition, Map<String, byte[]>> librariesByWorker = new IdentityHashMap<>();
 
     FunctionLibraryCopier(List<WorkerPartition> partitions, KeySelection selection, Consumer<String> warnings) {
@@ -54,8 +54,11 @@ final class FunctionLibraryCopier {
         Map<String, byte[]> libraries = read(source);
         lock.lockInterruptibly();
         try {
-            // A null result removes the worker's entry, so that nothing is written.
-            librariesByWorker.compute(partition, (_, before) -> libraries);
+            if (libraries == null) {
+                librariesByWorker.remove(partition); // without this worker's list, the union could lack a library
+                return;
+            }
+            librariesByWorker.put(partition, libraries);
             if (librariesByWorker.size() == partitions.size()) {
                 Map<String, byte[]> wanted = new TreeMap<>();
                 partitions.forEach(
@@ -94,11 +97,11 @@ final class FunctionLibraryCopier {
             // A target that lacks FUNCTION is an error only if the source has libraries.
             Map<String, byte[]> present =
                     FunctionLibraries.parse(wanted.isEmpty() ? node.callOrError(LIST) : node.call(LIST));
-            // Claiming a library fails if the target has different code under that name that this copy did not load.
             if (target.selection().sharesTarget()) {
-                present.keySet().retainAll(wanted.keySet()); // the others are not this copy's
+                present.keySet().retainAll(wanted.keySet()); // the other libraries are not this copy's to delete
                 for (Map.Entry<String, byte[]> library : wanted.entrySet()) {
                     if (!Arrays.equals(library.getValue(), present.get(library.getKey()))) {
+                        // Throws if the target has other code under this name, and this copy did not load it.
                         SharedLibraries.claimLibrary(target, library.getValue());
                     }
                 }
@@ -121,7 +124,8 @@ final class FunctionLibraryCopier {
                 refused.put(library.getKey(), library.getValue());
             }
         }
-        // A function may have moved between libraries, and the old version of the other library still holds its name.
+        // A load is refused if a function has moved here from another library, whose old version still has it. So
+        // delete the old versions of all refused libraries, and then load them again.
         for (String name : refused.keySet()) {
             if (present.containsKey(name)) {
                 node.call("FUNCTION", "DELETE", name);

@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class HotKeyDetector {
 
-    /* All large keys of a primary share one cooldown. So a key is reported only if it causes a good part of the wait itself. If many keys
-     * cause it together, one is reported for all. */
+    /* All large keys of a primary share one cooldown, so a key may wait because of the others. A key is reported if its own cooldown is
+     * at least a tenth of its wait. If no key is to blame alone, one is reported as an example of all. */
 
     private static final int MIN_DELAYED_READS = 3;
     private static final int MIN_DELAYED_READS_IF_SHARED = 10;
@@ -43,9 +43,9 @@ final class HotKeyDetector {
             consecutiveDelayedReads.clear();
         }
         int reads = consecutiveDelayedReads.merge(key, 1, Integer::sum);
-        boolean isCause = DumpCost.cooldownNanos(workNanos) * MAX_WAIT_TO_OWN_COOLDOWN_RATIO >= waitedNanos;
-        boolean isDue =
-                isCause ? reads >= MIN_DELAYED_READS : reads >= MIN_DELAYED_READS_IF_SHARED && reportedKeys.isEmpty();
+        boolean isToBlame = DumpCost.cooldownNanos(workNanos) * MAX_WAIT_TO_OWN_COOLDOWN_RATIO >= waitedNanos;
+        boolean servesAsExample = reads >= MIN_DELAYED_READS_IF_SHARED && reportedKeys.isEmpty();
+        boolean isDue = isToBlame ? reads >= MIN_DELAYED_READS : servesAsExample;
         if (!isDue || reportedKeys.size() >= MAX_REPORTED_KEYS || !reportedKeys.add(key)) {
             return null;
         }
@@ -54,7 +54,7 @@ final class HotKeyDetector {
                 "The %s is %s: each read blocks the source for %,.1f ms. Sync limits these reads to protect the"
                         + " source, so large keys on this primary lag by about %,.1f s. %s",
                 key,
-                isCause ? "large and changes often" : "one of many large keys that change often",
+                isToBlame ? "large and changes often" : "one of many large keys that change often",
                 workNanos / 1e6,
                 lagNanos / 1e9,
                 DumpCost.ADVICE);

@@ -68,11 +68,7 @@ final class KeyCopier {
         READ
     }
 
-    /**
-     * The time that the source spent reading one key.
-     *
-     * @param differed whether the target had to be written to
-     */
+    /** The time that the source spent reading one key, and whether its value differed from the target's. */
     record ReadCost(DatabaseKey key, String shard, long nanos, boolean differed) {}
 
     /**
@@ -87,6 +83,10 @@ final class KeyCopier {
             Map<DatabaseKey, Long> deferred,
             List<ReadCost> costs) {}
 
+    /** The keys that are read now, the size of each in bytes, and the summary commands that some are read with. */
+    @SuppressWarnings("ArrayRecordComponent") // nobody compares plans
+    private record ReadPlan(List<DatabaseKey> keys, long[] sizes, Map<DatabaseKey, RespCommand> summaries) {}
+
     private final ValueReader reader;
     private final ValueWriter writer;
     private final TargetAccess targetAccess;
@@ -94,10 +94,8 @@ final class KeyCopier {
     private final KeywiseCopier.SharedState shared;
     /** A digest of each value written to the target, by which unchanged values are recognized. */
     private final WrittenValueDigests digests;
-    /** The streams and HyperLogLogs, with their last summaries. */
-    private final SilentlyChangingKeys silentKeys;
 
-    /** Blocks as needed to keep the user's limits on keys and bytes per second. */
+    private final SilentlyChangingKeys silentKeys;
     private final BatchPacer pacer;
     /** Counts the connection failures per large key, and ends the copy if the same key keeps failing. */
     private final LargeKeyFailures largeKeyFailures;
@@ -137,40 +135,10 @@ final class KeyCopier {
             throws RetryLaterException, InterruptedException {
         Outcome outcome = new Outcome(new ArrayList<>(), new ArrayList<>(), new LinkedHashMap<>(), new ArrayList<>());
         pacer.acquireKeys(requested.size());
-        // Step 1: read the sizes (0 if the key is missing, negative if unknown), defer large keys, and choose the
-        // summaries to read.
-        long[] reportedSizes = reader.readSizes(requested);
-        List<DatabaseKey> keys = new ArrayList<>();
-        long[] sizes = new long[reportedSizes.length];
-        List<DatabaseKey> possibleStreams = new ArrayList<>();
-        Map<DatabaseKey, RespCommand> summaries = new HashMap<>();
-        for (int i = 0; i < reportedSizes.length; i++) {
-            DatabaseKey key = requested.get(i);
-            long size = reportedSizes[i] < 0 ? ASSUMED_VALUE_BYTES : reportedSizes[i];
-            checkFits(key, size);
-            LastWritten last = size == 0 ? LastWritten.NOTHING : digests.lastWritten(key);
-            boolean isLargeReread = last == LastWritten.LARGE
-                    || (last == LastWritten.SMALL && reportedSizes[i] >= DumpCost.LARGE_BYTES);
-            if (mode == LargeKeyMode.DEFER && isLargeReread) {
-                outcome.deferred().put(key, size);
-                if (origin == Origin.DIRTY) {
-                    notifyKeyChanged(key);
-                }
-                continue;
-            }
-            sizes[keys.size()] = size;
-            keys.add(key);
-            RespCommand summary = size == 0 ? null : silentKeys.summaryCommandForRead(key);
-            if (summary != null) {
-                summaries.put(key, summary);
-            } else if (origin == Origin.SCAN && last == LastWritten.NOTHING && size >= TYPE_CHECK_MIN_BYTES) {
-                possibleStreams.add(key);
-            }
-        }
-        reader.findStreams(possibleStreams)
-                .forEach(key -> summaries.put(key, KeySummary.NONE.commandForRead(key, /* isStream= */ true)));
-        // Step 2: read and write the values in batches of limited size. A failure is attributed to the batch's largest
-        // key.
+        ReadPlan plan = planReads(requested, origin, mode, outcome);
+        List<DatabaseKey> keys = plan.keys();
+        long[] sizes = plan.sizes();
+        // Copy in batches of at most MAX_PIPELINE_BYTES, or of one key. A failure is blamed on the batch's largest key.
         for (int from = 0, to = 0; from < keys.size(); from = to) {
             int largest = from;
             long batchBytes = 0;
@@ -184,9 +152,8 @@ final class KeyCopier {
             shared.valueMemory().acquire(batchBytes);
             try {
                 int unreadBefore = outcome.unread().size();
-                List<Value> values = reader.read(batch, summaries, timer, outcome.unread());
-                // Skip keys that neither side has. They are common, because a tracking notification names no
-                // database, so the key is tried in all.
+                List<Value> values = reader.read(batch, plan.summaries(), timer, outcome.unread());
+                // Skip keys that neither side has. They are common, since a tracked key is tried in each database.
                 values.removeIf(value -> value.payload() == null
                         && digests.lastWritten(value.key()) == LastWritten.NOTHING
                         && existsOnlyIfWritten.test(value.key()));
@@ -205,6 +172,42 @@ final class KeyCopier {
             batch.forEach(largeKeyFailures::recordSuccess);
         }
         return outcome;
+    }
+
+    /** Asks the source for the keys' sizes, adds the deferred keys to the outcome, and chooses the summaries to read with the others. */
+    private ReadPlan planReads(List<DatabaseKey> requested, Origin origin, LargeKeyMode mode, Outcome outcome)
+            throws RetryLaterException, InterruptedException {
+        long[] reportedSizes = reader.readSizes(requested); // 0 if the key is missing, negative if unknown
+        List<DatabaseKey> keys = new ArrayList<>();
+        long[] sizes = new long[reportedSizes.length];
+        List<DatabaseKey> possibleStreams = new ArrayList<>();
+        Map<DatabaseKey, RespCommand> summaries = new HashMap<>();
+        for (int i = 0; i < reportedSizes.length; i++) {
+            DatabaseKey key = requested.get(i);
+            long size = reportedSizes[i] < 0 ? ASSUMED_VALUE_BYTES : reportedSizes[i];
+            checkFits(key, size);
+            LastWritten last = size == 0 ? LastWritten.NOTHING : digests.lastWritten(key);
+            boolean isLargeReread = last == LastWritten.LARGE
+                    || (last == LastWritten.SMALL && reportedSizes[i] >= DumpCost.LARGE_BYTES);
+            if (mode == LargeKeyMode.DEFER && isLargeReread) {
+                outcome.deferred().put(key, size);
+                if (origin == Origin.DIRTY) {
+                    notifyKeyChanged(key); // the target lacks this change for now
+                }
+                continue;
+            }
+            sizes[keys.size()] = size;
+            keys.add(key);
+            RespCommand summary = size == 0 ? null : silentKeys.summaryCommandForRead(key);
+            if (summary != null) {
+                summaries.put(key, summary);
+            } else if (origin == Origin.SCAN && last == LastWritten.NOTHING && size >= TYPE_CHECK_MIN_BYTES) {
+                possibleStreams.add(key);
+            }
+        }
+        reader.findStreams(possibleStreams)
+                .forEach(key -> summaries.put(key, KeySummary.NONE.commandForRead(key, /* isStream= */ true)));
+        return new ReadPlan(keys, sizes, summaries);
     }
 
     /**
@@ -231,7 +234,7 @@ final class KeyCopier {
 
     private static long length(Value value) {
         byte[] payload = value.payload();
-        return payload == null ? 1 : payload.length;
+        return payload == null ? 1 : payload.length; // never 0, since lengths are divisors
     }
 
     /** Returns those of the given streams and HyperLogLogs whose summary is unchanged. */
@@ -278,7 +281,7 @@ final class KeyCopier {
         }
     }
 
-    /** Writes the values that differ from what was last written to the target, and returns their keys. */
+    /** Writes the values that differ from what was last written to the target, and returns their keys. A null payload deletes its key. */
     private List<DatabaseKey> writeChanged(List<Value> values, Origin origin, Outcome outcome)
             throws RetryLaterException, InterruptedException {
         List<ValueWriter.Value> toWrite = new ArrayList<>();
@@ -306,9 +309,10 @@ final class KeyCopier {
         if (!toWrite.isEmpty()) {
             // After a failover, the copy may be reading a server that the application has abandoned. A flush of that
             // server must not empty the target, so this throws if one may have happened.
-            boolean deletesKeys = toWrite.stream().anyMatch(value -> value.payload() == null);
-            shared.abandonment().checkNotFlushed(deletesKeys);
+            boolean hasMissingKeys = toWrite.stream().anyMatch(value -> value.payload() == null);
+            shared.abandonment().checkNotFlushed(hasMissingKeys);
         }
+        // A large scanned value counts as progress part by part while it is sent. The loop below counts the rest.
         IdentityHashMap<Value, Integer> countedBytes = new IdentityHashMap<>();
         writer.put(
                 toWrite,
@@ -338,13 +342,13 @@ final class KeyCopier {
         return shared.progress().forShard(value.shard());
     }
 
-    /** Records the value's digest, and returns whether the value must be written to the target. */
+    /** Records the value's digest, and returns whether the value must be written. Adds a key that has certainly changed to the outcome. */
     private boolean recordAndCheckChanged(Value value, Outcome outcome) {
         byte[] payload = value.payload();
         boolean changesSilently = silentKeys.onKeyRead(value.key(), payload, value.summary());
         if (payload == null) {
             boolean wasPersistent = digests.remove(value.key());
-            if (wasPersistent) { // so it has not simply expired
+            if (wasPersistent) { // a key with an expiry time may simply have expired
                 outcome.changed().add(value.key());
             }
             return true;

@@ -20,12 +20,14 @@ import org.jspecify.annotations.Nullable;
  */
 record KeySummary(@Nullable Long digest, int maxPending, long bytes) {
 
-    /* Only XINFO STREAM FULL shows when and how often each pending entry was delivered, which XCLAIM or a second XREADGROUP change
-     * without changing any count. Its COUNT limits the pending entries and the stream's entries alike.
+    /* XCLAIM, or a second XREADGROUP, changes when and how often a pending entry was delivered, but no count. Only the FULL form of
+     * XINFO STREAM shows that. Its COUNT must be high enough to list all pending entries, and it then returns as many of the stream's
+     * entries.
      *
-     * The digest leaves out the entries, whose changes the feeds report, and when a consumer was last seen. Each poll changes that
-     * time, and a primary does not tell its replicas of it either. */
+     * The digest leaves out the stream's entries, since the feeds report their changes. It also leaves out when a consumer was last
+     * seen: each poll changes that time, and not even a replica is told of it. */
 
+    /** Stands for a key whose summary has not been read. */
     static final KeySummary NONE = new KeySummary(null, 0, 0);
 
     /** With more pending entries the query is no longer cheap. */
@@ -39,9 +41,7 @@ record KeySummary(@Nullable Long digest, int maxPending, long bytes) {
 
     private static final long RESP_OVERHEAD_BYTES = 8;
 
-    /**
-     * The summary command to send with the key's next DUMP. Above {@link #PENDING_LIMIT} it uses COUNT 1, only to learn the pending count.
-     */
+    /** The summary command for the key's next DUMP. Above {@link #PENDING_LIMIT} it uses COUNT 1, only to learn the pending count. */
     RespCommand commandForRead(DatabaseKey key, boolean isStream) {
         return summaryCommand(
                 key, isStream, maxPending > PENDING_LIMIT ? 1 : Math.min(PENDING_LIMIT, maxPending + PENDING_HEADROOM));
@@ -71,28 +71,29 @@ record KeySummary(@Nullable Long digest, int maxPending, long bytes) {
         if (!(reply.field("groups") instanceof Reply.Many groups)) {
             return NONE;
         }
-        long bytes = hashFields(reply, hash, "entries", "groups");
+        long bytes = hashFieldsExcept(reply, hash, "entries", "groups");
         long maxPending = 0;
         boolean isComplete = true;
         for (Reply group : groups.elements()) {
             long count = group.field("pel-count").number(-1);
             maxPending = Math.max(maxPending, count);
             isComplete &= count == group.field("pending").elements().size();
-            bytes += hashFields(group, hash, "consumers");
+            bytes += hashFieldsExcept(group, hash, "consumers");
             for (Reply consumer : group.field("consumers").elements()) {
-                bytes += hashFields(consumer, hash, "seen-time");
+                bytes += hashFieldsExcept(consumer, hash, "seen-time");
             }
         }
         hash.finish();
+        // The reply to a recheck will also have as many of the stream's entries as its COUNT.
         bytes += reply.field("entries").elements().stream()
                 .limit(Math.max(1, maxPending))
-                .mapToLong(KeySummary::length)
+                .mapToLong(KeySummary::sizeOf)
                 .sum();
         return new KeySummary(isComplete ? hash.low() : null, (int) Math.min(maxPending, Integer.MAX_VALUE), bytes);
     }
 
-    /** Returns the approximate size of what was hashed. */
-    private static long hashFields(Reply fields, SipHash hash, String... except) {
+    /** Hashes a list of names and values, without the named fields. Returns the approximate size of what it hashed. */
+    private static long hashFieldsExcept(Reply fields, SipHash hash, String... except) {
         List<Reply> elements = fields.elements();
         long bytes = 0;
         hash.add(elements.size());
@@ -120,10 +121,10 @@ record KeySummary(@Nullable Long digest, int maxPending, long bytes) {
         return bytes;
     }
 
-    private static long length(Reply reply) {
+    private static long sizeOf(Reply reply) {
         byte[] text = reply.bytes();
         return RESP_OVERHEAD_BYTES
                 + (text == null ? 0 : text.length)
-                + reply.elements().stream().mapToLong(KeySummary::length).sum();
+                + reply.elements().stream().mapToLong(KeySummary::sizeOf).sum();
     }
 }

@@ -30,15 +30,14 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Copies a source that refuses PSYNC key by key, with DUMP and RESTORE. Changes are found through change feeds and through rounds. After
- * any failure it reconnects, which starts a new session.
+ * Runs a key-by-key copy on its own thread: connects to both sides, and starts the workers. After any failure it reconnects, which starts a
+ * new session. Other threads can ask it to catch up.
  */
 public final class KeywiseCopier extends CopyThread implements SourceCopier {
 
     /* Each slot has one worker, which reads and writes all its keys. So the values of a key arrive in the source's order, wherever its
      * slot moves. Each session begins with a round. */
 
-    /** A caller of {@link #inSyncCondition} with a shorter timeout is assumed to be polling. */
     private static final Duration POLLING_THRESHOLD = Duration.ofSeconds(1);
 
     /** A caller of {@link #inSyncCondition}: the catch-up request that it waits for, and when it gives up. */
@@ -53,11 +52,8 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
      *
      * @param abandonment detects that the application has moved to another primary than the one being copied
      * @param throttle the user's rate limit for reads, which also bounds the writes
-     * @param heapBytes the heap size; the queue of changed keys, the hashes of written values and the values in flight each get a fraction
-     * @param dumpBudget limits the time that the source spends on repeated DUMPs of large keys
-     * @param hotKeys detects keys that are too large for how often they change
-     * @param partitions the slots and the queue of changed keys of each worker
-     * @param valueMemory limits the heap used by values that have been read but not yet written
+     * @param heapBytes the heap size; the dirty-key queues, the hashes of written values and the values in flight each get a fraction
+     * @param partitions the slots and the dirty-key queue of each worker
      * @param feedsMissedChange whether a round has found a change that no feed reported
      */
     record SharedState(
@@ -76,13 +72,12 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     private final SharedState shared;
     private final Consumer<ChangeDetection> onDetectionChange;
 
-    /** The requests to catch up. The workers complete each one when the target has every write that preceded it. */
     private final Set<CompletableFuture<Void>> catchUpRequests = ConcurrentHashMap.newKeySet();
 
     private volatile @Nullable RuntimeException exitCause;
 
     private ChangeDetection.@Nullable Kind announcedKind;
-    /** The number of ended sessions in which every worker finished its first round. */
+    /** The ended sessions in which every worker finished its first round. Each one resets the backoff between retries. */
     private long liveSessionCount;
 
     /** The callers that have not seen their result yet. Guarded by this. */
@@ -149,13 +144,15 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
      * Returns a condition that becomes true once the target has caught up. Unlike with {@link #requestUrgentCatchUp}, large keys stay
      * throttled, and the caller gives up after the timeout.
      *
-     * <p>A round may take longer than any timeout, so a new caller takes over the request of a caller that has timed out. If that request
-     * has already completed, its result may be stale, so it is reused only for a polling caller.
+     * <p>A round may take longer than any timeout. If each call made a new request, a caller that tries again and again might never
+     * succeed. So a call takes over the request of an earlier call that has timed out. If that request has completed meanwhile, its result
+     * may be stale, and is good enough only for a polling caller.
      */
     @Override
     public synchronized BooleanSupplier inSyncCondition(Duration timeout) {
         long nowNanos = shared.parts().nowNanos();
-        if (timeout.compareTo(POLLING_THRESHOLD) >= 0) {
+        boolean isPolling = timeout.compareTo(POLLING_THRESHOLD) < 0;
+        if (!isPolling) {
             waiters.removeIf(candidate ->
                     candidate.hasTimedOut(nowNanos) && candidate.request().isDone());
         }
@@ -167,10 +164,10 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
                 abandoned.map(Waiter::request).orElseGet(() -> submit(new CompletableFuture<>())),
                 nowNanos + timeout.toNanos());
         waiters.add(waiter);
-        return () -> isFulfilled(waiter);
+        return () -> removeIfFulfilled(waiter);
     }
 
-    private synchronized boolean isFulfilled(Waiter waiter) {
+    private synchronized boolean removeIfFulfilled(Waiter waiter) {
         boolean fulfilled = waiter.request().state() == Future.State.SUCCESS;
         if (fulfilled) {
             waiters.remove(waiter);
@@ -183,9 +180,9 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     protected void runSession() throws RetryLaterException, InterruptedException {
         allowInterrupt();
         try {
-            // Do not start if the application has abandoned this source server and it may have been flushed since. The
-            // argument (true) assumes that keys are missing, which the first round would delete in the target.
-            shared.abandonment().checkNotFlushed(true);
+            // If the application has abandoned this source server and it may have been flushed since, the first round
+            // would empty the target. Throw instead.
+            shared.abandonment().checkNotFlushed(/* hasMissingKeys= */ true);
             connectAndCopy();
         } catch (RetryLaterException | DivergenceException e) {
             if (!isStopped()) {
@@ -195,7 +192,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
         }
     }
 
-    @SuppressWarnings("try") // several workers have their own connections, so the source is closed early
+    @SuppressWarnings("try") // the source may be closed early
     private void connectAndCopy() throws RetryLaterException, InterruptedException {
         TargetAccess targetAccess = shared.parts().targetAccess();
         List<KeywiseWorker> workers = new ArrayList<>();
@@ -229,7 +226,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
                 // Checks that the source has not lost writes, and records the copy's state in the target.
                 group.prepare(source);
                 if (group.size() > 1) {
-                    source.close();
+                    source.close(); // each worker has its own connections
                 }
                 group.run(workers);
             } finally {

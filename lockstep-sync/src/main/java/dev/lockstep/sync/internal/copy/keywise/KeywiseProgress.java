@@ -23,11 +23,12 @@ final class KeywiseProgress {
 
     private static final Logger LOG = LoggerFactory.getLogger(KeywiseProgress.class);
 
-    /* The lag is computed on each read from the workers' queues of changed (dirty) keys, which the feeds keep filling while the workers
-     * wait for a server. All shards show the phase and lag of the slowest worker.
+    /* All shards show the phase and lag of the slowest worker. The lag is the age of its oldest dirty key. It is computed when it is
+     * asked for, so it grows even while a worker waits for a server. If changes may be missing from the queue, the lag counts from the
+     * time at which that began.
      *
-     * Here the phases mean: DIVERGED, not started yet or failed; COPY, in the initial round; CATCH_UP, in a later round that makes up for
-     * lost notifications; LIVE, caught up. */
+     * Here the phases mean: DIVERGED, not started yet or failed; COPY, in the initial round; CATCH_UP, in a later round that makes up
+     * for a gap; LIVE, caught up. */
 
     private static final List<ShardRecord.Phase> PHASES_LEAST_ADVANCED_FIRST =
             List.of(ShardRecord.Phase.DIVERGED, ShardRecord.Phase.COPY, ShardRecord.Phase.CATCH_UP);
@@ -80,8 +81,8 @@ final class KeywiseProgress {
                 .mapToLong(DirtyKeyQueue.Backlog::lagNanos)
                 .max()
                 .orElse(0);
-        // This kind of copy has no replication offsets. It reports the byte totals of the changed keys' names instead:
-        // those copied, and all.
+        // In place of replication offsets, this kind of copy reports the total length of the changed keys' names: of
+        // those that it has copied, and of all.
         return currentShards().stream()
                 .map(shard -> shard.toKeywiseLane(
                         totalBytes - pendingBytes, totalBytes, TimeUnit.NANOSECONDS.toMillis(lagNanos)))
@@ -106,8 +107,8 @@ final class KeywiseProgress {
                 .filter(candidate -> workers.stream().anyMatch(worker -> worker.phase == candidate))
                 .findFirst()
                 .orElse(ShardRecord.Phase.LIVE);
-        // DIVERGED is not published twice in a row, or the listener would be notified of an empty source again after
-        // each failed attempt.
+        // Each publication of DIVERGED lets the listener be told of an empty source again, so repeated failures publish
+        // it only once.
         if (next != ShardRecord.Phase.DIVERGED || next != phase) {
             for (ShardProgress shard : currentShards()) {
                 shard.setPhase(next);
@@ -133,7 +134,7 @@ final class KeywiseProgress {
             this.dirtyKeys = dirtyKeys;
         }
 
-        /** @param roundStartNanos the start of the last finished round, if only rounds find changes; otherwise null */
+        /** @param roundStartNanos if only rounds find changes, the start of the last finished round; null if the feeds are trusted */
         void setPhase(ShardRecord.Phase next, @Nullable Long roundStartNanos) {
             synchronized (KeywiseProgress.this) {
                 boolean phaseChanged = next != phase;
@@ -149,8 +150,8 @@ final class KeywiseProgress {
         private void updatePhase(ShardRecord.Phase next, @Nullable Long roundStartNanos) {
             if (next == ShardRecord.Phase.LIVE) {
                 untrackedSinceNanos = roundStartNanos;
-            } else if (untrackedSinceNanos == null) {
-                // A worker that was live stops tracking changes now. An earlier start of the untracked period is kept.
+            } else if (untrackedSinceNanos == null) { // otherwise keep the earlier time
+                // If the worker was live until now, this is the moment from which changes may be missing.
                 untrackedSinceNanos = phase == ShardRecord.Phase.LIVE ? (Long) nanoClock.getAsLong() : roundStartNanos;
             }
             phase = next;

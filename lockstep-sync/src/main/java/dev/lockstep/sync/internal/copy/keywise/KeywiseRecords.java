@@ -25,16 +25,16 @@ import java.util.TreeMap;
  */
 final class KeywiseRecords {
 
-    /* Each source shard gets a record in phase DIVERGED (cannot resume), so a later PSYNC copy starts with a
-     * full copy. The record holds the shard's replication ID, which is used to recognize the source after a restart and to detect cycles of
-     * copies.
+    /* There are two kinds of records. The copy record, number 0, has the actual phase and the canaries. It has no replication ID and no
+     * slots, so no release mistakes it for a shard's record. Nothing is resumed from it: each session starts with a round.
      *
-     * The copy itself has record 0, with the actual phase and the canaries. That record has no replication ID and no slots, so no release
-     * mistakes it for a shard's record. Nothing is resumed from it: each session starts with a full scan.
+     * Each source shard also gets a record, only for its replication ID, which identifies the source after a restart and reveals cycles
+     * of copies. Its phase is DIVERGED (cannot resume), so that a later PSYNC copy starts with a full copy.
      *
-     * If n members share the copy, member i uses the numbers i + 1, i + 1 + n, i + 1 + 2n and so on: the first for its copy record, and the
-     * rest for the shards that it reads. */
+     * Members take turns in numbering, from 1. Of three members, the first uses 1 for its copy record and 4, 7, ... for its shards, and
+     * the second uses 2 and 5, 8, ... */
 
+    /** As long as a real ID, but not hexadecimal, so it equals none. */
     private static final String NO_REPLICATION_ID = "0".repeat(39) + "k";
 
     private final CopyOptions options;
@@ -69,22 +69,21 @@ final class KeywiseRecords {
     }
 
     private ShardRecord newRecord(int shardNumber, ShardRecord.Phase phase, String replicationId) {
-        // The offsets are 0 and the slot list is empty, because nothing is resumed from these records.
         return new ShardRecord(
                 shardNumber,
                 RandomIds.next(),
                 phase,
                 replicationId,
-                0,
-                0,
-                0,
-                0,
-                ShardRecord.KEYWISE,
-                List.of(),
-                List.of());
+                /* offset= */ 0,
+                /* database= */ 0,
+                /* snapshotPosition= */ 0,
+                /* repairs= */ 0,
+                /* snapshotId= */ ShardRecord.KEYWISE,
+                /* slots= */ List.of(),
+                /* imports= */ List.of());
     }
 
-    /** Must precede the session's first write. It waits until the target's replicas have the records too. */
+    /** Replaces this member's records, and waits until the target's replicas have them too. Must precede the session's first write. */
     void writeInitial(SourcePrimaries primaries, TargetNodes target, TargetStore store)
             throws RetryLaterException, InterruptedException {
         List<Reply> infos = primaries.executeOnAll(RespCommand.INFO_REPLICATION);
@@ -97,6 +96,7 @@ final class KeywiseRecords {
             processByRecordNumber.put(
                     shardRecordNumber(i), primaries.primaries().get(i).process());
         }
+        // Delete the records that an earlier session wrote for more shards.
         for (ShardRecord existing : store.readCopyRecord().shards()) {
             int number = existing.shardNumber();
             if (member.owns(number) && number != copyRecordNumber() && !processByRecordNumber.containsKey(number)) {
@@ -114,6 +114,7 @@ final class KeywiseRecords {
         TargetStore store = new TargetStore(target);
         store.watchCanaries(copyRecord);
         store.write(copyRecord.withPhase(ShardRecord.Phase.LIVE));
+        // Store which server processes the data came from, so that a later session notices if the source has lost it.
         new SourceLossGuard(options, clocks, store, copyRecordNumber()).arm(source, processByRecordNumber);
     }
 }

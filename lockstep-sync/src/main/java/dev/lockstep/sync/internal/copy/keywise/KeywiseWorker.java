@@ -20,13 +20,11 @@ import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The main loop of one worker of a key-by-key copy, from connecting until the next failure. Confined to one thread.
+ * The main loop of one worker of a key-by-key copy, for one session. Confined to one thread.
  *
- * <p>It copies the dirty keys that change feeds report, and runs rounds. A round is needed at the start and after a gap. Otherwise, slow
- * rounds only <em>audit</em> the feeds, by checking that every change they find was reported.
- *
- * <p>Repeated reads of large keys are deferred to protect the source. The exception is an <em>urgent</em> catch-up request, whose caller
- * has stopped the source's writes and is waiting for the target.
+ * <p>It copies the dirty keys that change feeds report, and runs rounds. A round is <em>requested</em> at the start, after a gap or a
+ * flush, and for a catch-up request that the feeds cannot answer. Otherwise rounds are periodic. If the feeds work, these run slowly and
+ * only <em>audit</em> the feeds, by checking that every change they find was reported.
  */
 final class KeywiseWorker implements AutoCloseable {
 
@@ -50,50 +48,42 @@ final class KeywiseWorker implements AutoCloseable {
     private final SourcePrimaries source;
     private final TargetNodes target;
     private final DirtyKeyQueue dirtyKeys;
-    /** Numbers the rounds, and decides when the next one is due: periodically, on request, or after a gap or a flush of the source. */
     private final RoundSchedule rounds = new RoundSchedule();
-
     private final WorkerPartition partition;
     private final WorkerGroup group;
     private final KeywiseProgress.WorkerProgress progress;
-    /** Applies the user's rate limit, and adapts the batch size. */
     private final BatchPacer pacer;
-
     private final ValueReader reader;
     private final ValueWriter writer;
-
     private final KeyCopier copier;
     private final DirtyKeyCopier dirtyKeyCopier;
 
-    /** Owns the feeds, which fill {@code dirtyKeys}, and knows whether they can be trusted to report every change. */
+    /**
+     * Owns the feeds, which fill {@code dirtyKeys}. It grades them in three steps, each of which includes the one before. With
+     * {@code areFeedsTrusted} there are feeds, and they have missed nothing. With {@code seesAllChanges}, command statistics also reveal
+     * the commands that no feed reports. With {@code provablySeesAllChanges}, the source's settings confirm it.
+     */
     private final ChangeTracker changeTracker;
-    /** The callers that wait until the target has every write made before their request. */
-    private final CatchUpRequests catchUpRequests;
 
+    private final CatchUpRequests catchUpRequests;
+    /** Finds the time up to which the target has all writes, which a promotion reports. */
     private final SyncedTimeTracker syncedTime;
     /** The source databases whose keys the target may hold. */
     private final Set<Integer> databases = new TreeSet<>();
 
     /** The round in progress; null between rounds. */
     private @Nullable ScanRound round;
-    /** Whether the current round is needed to catch up, as opposed to merely periodic. */
-    private boolean roundWasRequested;
 
+    private boolean roundWasRequested;
     private boolean roundAuditsFeeds;
     private long roundStartNanos;
     private long lastRoundStartNanos;
-    /**
-     * The dirty-key queue's latest sequence number when the first complete round after the latest gap or flush ended. That round removed
-     * the target's stale keys. So a key that is queued later needs a deletion in the target only if this worker has written it.
-     */
+    /** The queue's sequence number when a round last made up for a gap or a flush, and so removed the target's stale keys. */
     private long sequenceAtRoundEnd;
 
     private long lastStepNanos;
     private long lastPollNanos;
-    private boolean distrustsFeeds;
-
-    /** Whether this worker's first round has ended. */
-    private boolean live;
+    private boolean hasEndedFirstRound;
 
     KeywiseWorker(
             KeywiseCopier.SharedState shared,
@@ -137,7 +127,7 @@ final class KeywiseWorker implements AutoCloseable {
     /** Ends only by an exception. */
     void run(HealthCheck check) throws RetryLaterException, InterruptedException {
         if (group.wasTargetEmpty()) {
-            writer.assumeOnlyOwnValues();
+            writer.assumeOnlyOwnValues(); // it need not expect large values that others have written
         }
         distrustFeedsIfMissedChange();
         changeTracker.repairFeeds();
@@ -158,11 +148,7 @@ final class KeywiseWorker implements AutoCloseable {
 
     /** Relies on rounds alone once the feeds have missed a change, for any worker and in any session. */
     private void distrustFeedsIfMissedChange() {
-        if (!distrustsFeeds && shared.feedsMissedChange().get()) {
-            distrustsFeeds = true;
-            if (changeTracker.areFeedsTrusted()) {
-                rounds.onGap();
-            }
+        if (shared.feedsMissedChange().get()) {
             changeTracker.distrustFeeds();
         }
     }
@@ -173,70 +159,85 @@ final class KeywiseWorker implements AutoCloseable {
         target.throwIfFailed();
         source.checkConnections();
 
-        if (startNanos - lastPollNanos >= SECOND_NANOS) {
-            lastPollNanos = startNanos;
-            pollSource();
-            if (changeTracker.pingFeeds()) {
-                syncedTime.onFeedsAnswered(startNanos);
-            }
-        }
-        changeTracker.repairFeeds();
-        // Queue the keys that the final comparison of source and target wants copied again, and force a write even if
-        // they look unchanged.
-        for (DatabaseKey key : parts.repairRequests().take(partition.selection()::hasSourceSlot, pacer.batchSize())) {
-            copier.forceExpiryRewrite(key);
-            dirtyKeys.add(key);
-        }
+        queueChanges(startNanos);
         startCatchUpRequests();
         int dirtyCount = dirtyKeyCopier.copyBatch(
                 pacer.batchSize(),
                 catchUpRequests.isUrgent(),
                 rounds.hasCompletedSinceGapOrFlush() ? sequenceAtRoundEnd : Long.MAX_VALUE);
-        // Check again: an urgent request may just have arrived, and with high latency the rest of the iteration would
-        // prolong its downtime by many round trips.
+        // Ask again: an urgent request may just have arrived, and its downtime should not include needless round trips.
         boolean urgent = catchUpRequests.isUrgent();
-        // Reads of large keys share a time budget. The round must choose its keys immediately before the dirty ones:
-        // if a cooldown could end in between, a constantly changing key would take every turn.
-        BiPredicate<DatabaseKey, Long> roundMayRead =
-                urgent ? (key, bytes) -> true : dirtyKeyCopier.largeKeyAllowance();
-        List<DatabaseKey> dueLargeKeys =
-                round == null || (urgent && isAuditOnly()) ? List.of() : round.takeDeferred(roundMayRead);
-        if (!urgent) {
-            dirtyKeyCopier.copyDeferred(pacer.batchSize());
-        }
-        if (!dueLargeKeys.isEmpty()) {
-            handleRoundOutcome(
-                    urgent
-                            ? copier.copy(dueLargeKeys, Origin.SCAN, LargeKeyMode.READ)
-                            : dirtyKeyCopier.copyAndCharge(dueLargeKeys, Origin.SCAN));
-        }
+        copyDeferredKeys(urgent);
+
         // The round gets as much time as this iteration has taken so far.
         long deadlineNanos = parts.nowNanos() + (parts.nowNanos() - startNanos);
         boolean roundCanContinue = advanceRound(urgent);
         while (roundCanContinue && round != null && parts.nowNanos() - deadlineNanos < 0) {
             roundCanContinue = advanceRound(urgent);
         }
+
+        // No key is in flight now, so the queue shows all that the target lacks.
         publishProgress();
         catchUpRequests.completeFulfilled();
         if (rounds.hasCompletedSinceGapOrFlush()) {
             syncedTime.advance(changeTracker.seesAllChanges());
         }
-        boolean batchWasFull = dirtyCount >= pacer.batchSize();
-        pacer.adjustBatchSize(batchWasFull || roundCanContinue);
+        paceNextIteration(dirtyCount, roundCanContinue);
+    }
+
+    /** Keeps the feeds working, and queues the keys that they do not report. */
+    private void queueChanges(long nowNanos) throws RetryLaterException, InterruptedException {
+        if (nowNanos - lastPollNanos >= SECOND_NANOS) {
+            lastPollNanos = nowNanos;
+            pollSource();
+            boolean answeredLastPing = changeTracker.pingFeeds();
+            if (answeredLastPing) {
+                syncedTime.onFeedsAnswered(nowNanos);
+            }
+        }
+        changeTracker.repairFeeds();
+        // The comparison of a cut-over wants these keys written again, even if they look unchanged.
+        for (DatabaseKey key : parts.repairRequests().take(partition.selection()::hasSourceSlot, pacer.batchSize())) {
+            copier.forceExpiryRewrite(key);
+            dirtyKeys.add(key);
+        }
+    }
+
+    /** Copies the large keys whose turn has come, both those of the dirty-key queue and those of the round. */
+    private void copyDeferredKeys(boolean urgent) throws RetryLaterException, InterruptedException {
+        // Both kinds wait for the same cooldown. The round chooses its keys immediately before the queue does: if the
+        // cooldown could end in between, a dirty key that changes constantly would take every turn.
+        BiPredicate<DatabaseKey, Long> roundMayRead =
+                urgent ? (key, bytes) -> true : dirtyKeyCopier.largeKeyAllowance();
+        List<DatabaseKey> roundKeys =
+                round == null || (urgent && isAuditOnly()) ? List.of() : round.takeDeferred(roundMayRead);
+        if (!urgent) { // an urgent batch of dirty keys includes the deferred ones
+            dirtyKeyCopier.copyDeferred(pacer.batchSize());
+        }
+        if (!roundKeys.isEmpty()) {
+            handleRoundOutcome(
+                    urgent
+                            ? copier.copy(roundKeys, Origin.SCAN, LargeKeyMode.READ)
+                            : dirtyKeyCopier.copyAndCharge(roundKeys, Origin.SCAN));
+        }
+    }
+
+    /** Adapts the batch size, and waits if little is left to do. It hardly waits while a catch-up request is open. */
+    private void paceNextIteration(int dirtyCount, boolean roundCanContinue) throws InterruptedException {
+        boolean hasMoreWork = dirtyCount >= pacer.batchSize() || roundCanContinue;
+        pacer.adjustBatchSize(hasMoreWork);
         if (dirtyCount == 0 && !roundCanContinue) {
             dirtyKeys.await(catchUpRequests.areStartedFulfilled() ? IDLE_WAIT_MILLIS : 1);
-        } else if (!batchWasFull && !roundCanContinue && catchUpRequests.areStartedFulfilled()) {
+        } else if (!hasMoreWork && catchUpRequests.areStartedFulfilled()) {
             Thread.sleep(LINGER_MILLIS);
         }
     }
 
-    /**
-     * Refreshes slot ownership, and checks the command statistics for changes that feeds omit. Copies the function libraries if the
-     * statistics show that they may have changed.
-     */
+    /** Refreshes slot ownership, and checks the command statistics for changes that feeds omit, including those of functions. */
     private void pollSource() throws RetryLaterException, InterruptedException {
         source.refreshSlots();
-        if (changeTracker.readCounters()) {
+        boolean functionsMayHaveChanged = changeTracker.pollCommandStats();
+        if (functionsMayHaveChanged) {
             group.functions().copy(partition, source, target);
         }
     }
@@ -255,28 +256,15 @@ final class KeywiseWorker implements AutoCloseable {
         }
     }
 
-    /**
-     * Starts a round if one is due, and copies the round's next batch of keys.
-     *
-     * @param urgent whether an urgent catch-up request is waiting
-     * @return whether the next batch should follow at once
-     */
+    /** Starts a round if one is due, and copies its next batch of keys. Returns whether another batch should follow at once. */
     private boolean advanceRound(boolean urgent) throws RetryLaterException, InterruptedException {
         long nowNanos = parts.nowNanos();
-        if (round != null && !roundWasRequested && rounds.hasOpenRequest()) {
-            round = null; // only a round that begins after a request fulfils it
-        }
-        long intervalNanos =
-                changeTracker.areFeedsTrusted() ? parts.options().checkInterval.toNanos() : SECOND_NANOS;
-        if (round == null && (!urgent || rounds.hasOpenRequest()) && rounds.isDue(nowNanos, intervalNanos)) {
-            beginRound();
-        }
+        beginRoundIfDue(nowNanos, urgent);
         ScanRound current = round;
         boolean auditOnly = isAuditOnly();
         long auditNanosPerKey = AUDIT_NANOS_PER_KEY * group.size();
-        // An audit-only round pauses during an urgent request, and is otherwise limited to AUDIT_NANOS_PER_KEY.
-        if (current == null
-                || (auditOnly && (urgent || nowNanos - lastStepNanos < Math.max(AUDIT_STEP_NANOS, auditNanosPerKey)))) {
+        boolean isAuditStepDue = !urgent && nowNanos - lastStepNanos >= Math.max(AUDIT_STEP_NANOS, auditNanosPerKey);
+        if (current == null || (auditOnly && !isAuditStepDue)) {
             return false;
         }
         long maxKeys = auditOnly
@@ -285,19 +273,20 @@ final class KeywiseWorker implements AutoCloseable {
         lastStepNanos = nowNanos;
         List<DatabaseKey> keys = current.nextKeys((int) maxKeys);
         keys.forEach(key -> databases.add(key.database()));
-        LargeKeyMode mode = live && !urgent ? LargeKeyMode.DEFER : LargeKeyMode.READ;
+        LargeKeyMode mode = hasEndedFirstRound && !urgent ? LargeKeyMode.DEFER : LargeKeyMode.READ;
         KeyCopier.Outcome outcome = copier.copy(keys, Origin.SCAN, mode);
         if (roundAuditsFeeds || changeTracker.areFeedsTrusted()) {
             current.defer(outcome.deferred());
-        } else { // without trusted feeds all keys lag by a round, so it must not wait for large keys
+        } else { // only rounds find changes, so a round that waited for large keys would make all keys lag
             outcome.deferred().forEach((key, bytes) -> dirtyKeys.deferSuspected(key, bytes, lastRoundStartNanos));
         }
         handleRoundOutcome(outcome);
         if (current.isDone()) {
-            // The round misses a key that is renamed or flushed meanwhile, so callers must wait for that too.
+            // The round misses a key that is renamed or flushed meanwhile. Learn of such changes before it counts as
+            // done.
             changeTracker.awaitNotifications();
             pollSource();
-            endRound(current.visitedAllKeys(changeTracker.areFeedsTrusted()));
+            endRound(current.checkVisitedAllKeys(changeTracker.areFeedsTrusted()));
         }
         return !auditOnly && !current.isWaitingForDeferred();
     }
@@ -312,6 +301,17 @@ final class KeywiseWorker implements AutoCloseable {
         auditFeeds(outcome.changed());
     }
 
+    private void beginRoundIfDue(long nowNanos, boolean urgent) throws RetryLaterException, InterruptedException {
+        if (round != null && !roundWasRequested && rounds.hasOpenRequest()) {
+            round = null; // abandon the periodic round, since only a round that begins after a request fulfils it
+        }
+        long intervalNanos =
+                changeTracker.areFeedsTrusted() ? parts.options().checkInterval.toNanos() : SECOND_NANOS;
+        if (round == null && (!urgent || rounds.hasOpenRequest()) && rounds.isDue(nowNanos, intervalNanos)) {
+            beginRound();
+        }
+    }
+
     private void beginRound() throws RetryLaterException, InterruptedException {
         // Disconnect the primaries that no longer own or import any of this worker's slots.
         if (!source.unneeded().isEmpty()) {
@@ -321,7 +321,7 @@ final class KeywiseWorker implements AutoCloseable {
             changeTracker.repairFeeds();
         }
         roundWasRequested = rounds.hasOpenRequest();
-        roundAuditsFeeds = changeTracker.canAuditFeeds();
+        roundAuditsFeeds = changeTracker.canAuditFeeds(); // false if a gap or a flush could explain a missed change
         roundStartNanos = parts.nowNanos();
         rounds.onRoundStart();
         group.functions().copy(partition, source, target);
@@ -345,11 +345,8 @@ final class KeywiseWorker implements AutoCloseable {
         roundAuditsFeeds = changeTracker.canAuditFeeds();
         if (roundAuditsFeeds && unreported.isPresent()) {
             roundAuditsFeeds = false;
-            if (changeTracker.areFeedsTrusted()) {
-                if (!shared.feedsMissedChange().getAndSet(true)) {
-                    shared.progress().warnUnreportedChange(unreported.get());
-                }
-                rounds.onGap();
+            if (changeTracker.areFeedsTrusted() && !shared.feedsMissedChange().getAndSet(true)) {
+                shared.progress().warnUnreportedChange(unreported.get());
             }
             changeTracker.distrustFeeds();
         }
@@ -358,21 +355,21 @@ final class KeywiseWorker implements AutoCloseable {
     private void endRound(boolean visitedAllKeys) throws RetryLaterException, InterruptedException {
         round = null;
         lastRoundStartNanos = roundStartNanos;
-        boolean hadCompleted = rounds.hasCompletedSinceGapOrFlush();
+        boolean followedGapOrFlush = !rounds.hasCompletedSinceGapOrFlush();
         rounds.onRoundEnd(visitedAllKeys, parts.nowNanos());
-        if (!hadCompleted) {
+        if (followedGapOrFlush) {
             sequenceAtRoundEnd = dirtyKeys.latestSequence();
         }
         if (visitedAllKeys && roundAuditsFeeds && changeTracker.canAuditFeeds()) {
-            changeTracker.trustFeeds();
+            changeTracker.onAuditPassed();
         }
         if (visitedAllKeys) {
             writer.assumeOnlyOwnValues();
             syncedTime.onRoundCompleted(roundStartNanos);
         }
-        if (!live) {
+        if (!hasEndedFirstRound) {
             group.onFirstRoundDone(target);
-            live = true;
+            hasEndedFirstRound = true;
         }
     }
 
@@ -382,9 +379,9 @@ final class KeywiseWorker implements AutoCloseable {
         // Without trusted feeds, the target is only as recent as the start of the last finished round, so the lag
         // counts from then.
         progress.setPhase(
-                rounds.isCaughtUp() ? ShardRecord.Phase.LIVE : phaseIfBehind,
+                rounds.hasEndedSinceGapOrFlush() ? ShardRecord.Phase.LIVE : phaseIfBehind,
                 changeTracker.areFeedsTrusted() ? null : lastRoundStartNanos);
-        if (rounds.isCaughtUp()) {
+        if (rounds.hasEndedSinceGapOrFlush()) {
             dirtyKeys.onCaughtUp();
         }
     }

@@ -36,7 +36,6 @@ final class NodeFeeds implements AutoCloseable {
     private static final int PING_TIMEOUT_SECONDS = 3;
     private static final long FENCE_TIMEOUT_SECONDS = 3;
 
-    /** Opens a feed to the primary. */
     interface Opener {
         ChangeFeed open(ChangeFeed.Listener listener) throws RetryLaterException, InterruptedException;
     }
@@ -55,9 +54,7 @@ final class NodeFeeds implements AutoCloseable {
 
     private final Opener opener;
     private final DirtyKeyQueue dirtyKeys;
-    /** Records flushes and the keys written after them, from which the worker infers which databases were emptied. */
     private final FlushTracker flushes;
-
     private final KeySelection selection;
     private final List<Feed> feeds = new ArrayList<>();
     private volatile boolean reportedKeys;
@@ -81,7 +78,7 @@ final class NodeFeeds implements AutoCloseable {
             Feed older = feeds.getFirst();
             feeds.add(open());
             older.fence = older.connection.fence();
-            gap |= !passesFence(older);
+            gap |= !awaitFenceOrMarkBroken(older);
         }
         return gap;
     }
@@ -107,8 +104,8 @@ final class NodeFeeds implements AutoCloseable {
     }
 
     /**
-     * Pings the feeds, and marks an unresponsive feed as broken. Call it once a second, as long as the primary replies on another
-     * connection.
+     * Sends a new fence on each feed that has answered its last one, and marks a feed as broken if it has not for several calls. Call it
+     * once a second, and only while the primary replies on another connection, so that a slow server breaks no feed.
      */
     void ping() {
         for (Feed feed : feeds) {
@@ -134,13 +131,14 @@ final class NodeFeeds implements AutoCloseable {
     /** Waits until a feed has delivered every change made before {@link #beginFence}. If all feeds fail, {@link #repair} reports a gap. */
     void awaitFence() throws InterruptedException {
         for (Feed feed : feeds) {
-            if (passesFence(feed)) {
+            if (awaitFenceOrMarkBroken(feed)) {
                 return;
             }
         }
     }
 
-    private static boolean passesFence(Feed feed) throws InterruptedException {
+    /** Returns whether the fence has completed. */
+    private static boolean awaitFenceOrMarkBroken(Feed feed) throws InterruptedException {
         try {
             feed.fence.get(FENCE_TIMEOUT_SECONDS, TimeUnit.SECONDS);
             return true;

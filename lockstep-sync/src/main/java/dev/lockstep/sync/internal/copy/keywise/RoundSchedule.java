@@ -1,13 +1,14 @@
 package dev.lockstep.sync.internal.copy.keywise;
 
 /**
- * Schedules the rounds of a key-by-key copy. A round is due periodically, on request, after a flush, and after a gap in the source's change
- * notifications. Rounds are numbered from 1. Confined to one thread.
+ * Schedules the rounds of a key-by-key copy. A round is due periodically, on request, after a flush, and after a gap. Confined to one
+ * thread.
+ *
+ * <p>Rounds are numbered from 1. A round has <em>ended</em> when its scan is over. It has <em>completed</em> only if it also cannot have
+ * missed a key, as it can while slots move. Only a completed round fulfils a request.
  */
 final class RoundSchedule {
 
-    // Round numbers. A round has "ended" when its scan is over, and "completed" only if it also cannot have missed a
-    // key.
     private long lastStarted;
     private long lastEnded;
     private long lastCompleted;
@@ -23,7 +24,8 @@ final class RoundSchedule {
 
     /** Requests a round because any change until now may have gone unreported. */
     void onGap() {
-        onFlush();
+        request();
+        firstAfterGapOrFlush = lastRequested;
         firstAfterGap = lastRequested;
     }
 
@@ -60,8 +62,7 @@ final class RoundSchedule {
         return hasCompleted(firstAfterGapOrFlush);
     }
 
-    /** Whether a round has ended since the latest gap or flush, even if slots moved meanwhile. */
-    boolean isCaughtUp() {
+    boolean hasEndedSinceGapOrFlush() {
         return lastEnded >= firstAfterGapOrFlush;
     }
 
@@ -74,7 +75,6 @@ final class RoundSchedule {
         lastStarted++;
     }
 
-    /** @param visitedAllKeys false if the round may have missed keys, so that it fulfils no request */
     void onRoundEnd(boolean visitedAllKeys, long nowNanos) {
         lastEnded = lastStarted;
         lastEndNanos = nowNanos;

@@ -16,13 +16,17 @@ import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One full scan of source and target in a key-by-key copy. It yields every key that may differ: all keys of the source, and then
- * those that only the target has. In the other order it would miss a key that expires in between, which happens even while writes are
- * paused. Confined to one thread.
+ * One round of a key-by-key copy. It yields every key that may differ, page by page, and the caller copies them. Confined to one thread.
+ *
+ * <p>It scans the source, and afterwards the target for the keys that the source lacks. The target must come last: a key that is on both
+ * sides during a scan of the target may expire before the source's scan reaches it, even while writes are paused.
+ *
+ * <p>After a gap or a flush the target may be full of stale keys, so the round begins with an extra scan of the target. If that finds no
+ * key that the source has too, as in an empty target, the last scan is skipped.
  */
 final class ScanRound {
 
-    /** The phases, in their order. A round may skip the first or the last scan of the target, but not both. */
+    /** In their order. */
     private enum Phase {
         /** Frees the target's memory of stale keys before the source's keys arrive. */
         FIRST_TARGET_SCAN,
@@ -50,18 +54,15 @@ final class ScanRound {
     private final SourceScan sourceScan;
     private final ArrayDeque<DatabaseKey> targetKeys = new ArrayDeque<>();
     private final ArrayDeque<DatabaseKey> sourceKeys = new ArrayDeque<>();
-    /** The large keys whose reads are deferred to limit the load on the source. */
+    /** The size in bytes of each large key whose read is deferred. */
     private final Map<DatabaseKey, Long> deferredSizes = new LinkedHashMap<>();
 
     private Phase phase;
+    private boolean scansTargetLast;
 
     /** Null unless a scan of the target has more pages. */
     private @Nullable TargetKeyScan targetScan;
 
-    /** False as long as the first scan has found no key in the target that the source has too, and so may lose. */
-    private boolean needsLastTargetScan;
-
-    /** @param scansTargetFirst whether to scan the target before the source too, since many stale keys may take up its memory */
     ScanRound(
             SourcePrimaries source,
             ValueReader reader,
@@ -81,7 +82,7 @@ final class ScanRound {
         this.target = target;
         this.selection = selection;
         this.targetScan = scansTargetFirst ? scanTarget() : null;
-        this.needsLastTargetScan = !scansTargetFirst;
+        this.scansTargetLast = !scansTargetFirst;
         this.phase = scansTargetFirst ? Phase.FIRST_TARGET_SCAN : Phase.SOURCE_SCAN;
         this.sourceScan = new SourceScan(source, source.databases(), selection.withoutMapping());
         skipFinishedPhases();
@@ -121,7 +122,7 @@ final class ScanRound {
             phase = Phase.SOURCE_SCAN;
         }
         if (phase == Phase.SOURCE_SCAN && sourceKeys.isEmpty() && sourceScan.isDone()) {
-            phase = needsLastTargetScan ? Phase.LAST_TARGET_SCAN_DUE : Phase.SCANNED;
+            phase = scansTargetLast ? Phase.LAST_TARGET_SCAN_DUE : Phase.SCANNED;
         }
         if (phase == Phase.LAST_TARGET_SCAN && hasScannedTarget) {
             phase = Phase.SCANNED;
@@ -140,7 +141,8 @@ final class ScanRound {
         pacer.acquireKeys(batch.size());
         batch.forEach(key -> databases.add(key.database()));
         List<DatabaseKey> missing = reader.findPossiblyMissing(batch);
-        needsLastTargetScan |= !sourceScan.isDone() && missing.size() < batch.size();
+        boolean hasKeyOnBothSides = missing.size() < batch.size();
+        scansTargetLast |= hasKeyOnBothSides && !sourceScan.isDone();
         return missing;
     }
 
@@ -166,11 +168,7 @@ final class ScanRound {
         deferredSizes.putAll(sizes);
     }
 
-    /**
-     * Removes and returns the deferred keys that may be read now.
-     *
-     * @param mayRead tests a key and its size in bytes
-     */
+    /** Removes and returns the deferred keys whose name and size in bytes pass the test. */
     List<DatabaseKey> takeDeferred(BiPredicate<DatabaseKey, Long> mayRead) {
         List<DatabaseKey> batch = new ArrayList<>();
         deferredSizes.forEach((key, bytes) -> {
@@ -192,13 +190,13 @@ final class ScanRound {
     }
 
     /**
-     * Whether the round has certainly seen every key. During a slot migration it can miss a key that moves from a node not yet scanned to a
-     * node already scanned.
+     * Reads slot ownership again, and returns whether the round has certainly seen every key. During a slot migration it can miss a key
+     * that moves from a node not yet scanned to a node already scanned.
      *
      * @param feedsReportMigrations whether change notifications report each key that migrates. Even then a change of a slot's owner gives
      *     false, because an atomic slot migration may cause no notifications
      */
-    boolean visitedAllKeys(boolean feedsReportMigrations) throws RetryLaterException, InterruptedException {
+    boolean checkVisitedAllKeys(boolean feedsReportMigrations) throws RetryLaterException, InterruptedException {
         source.refreshSlots();
         return source.ownerChanges() == ownerChangesBefore
                 && (feedsReportMigrations || (slotsStableAtStart && source.areSlotsStable()));

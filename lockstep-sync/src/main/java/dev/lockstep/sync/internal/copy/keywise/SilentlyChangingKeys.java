@@ -23,7 +23,9 @@ import org.jspecify.annotations.Nullable;
 final class SilentlyChangingKeys {
 
     private static final int ENTRY_OVERHEAD_BYTES = 220;
+    /** The first byte of a DUMP payload is the value's RDB type. A HyperLogLog is a string that begins with HYLL. */
     private static final int RDB_TYPE_STRING = 0;
+
     private static final Set<Integer> RDB_STREAM_TYPES = Set.of(15, 19, 21);
 
     /** The RDB type of streams in Redis 8.6. All higher types are treated as streams too: they may be, and a needless read does no harm. */
@@ -31,7 +33,7 @@ final class SilentlyChangingKeys {
 
     private static final byte[] HYLL = ascii("HYLL");
 
-    /** The HYLL magic appears within this many bytes of a payload, even a compressed one. */
+    /** HYLL appears within this many bytes of a payload, even a compressed one. */
     private static final int MAGIC_SEARCH_BYTES = 20;
 
     /** A summary up to this size is worth fetching even if the value is smaller, since it saves a write to the target. */
@@ -40,7 +42,7 @@ final class SilentlyChangingKeys {
     /**
      * The state of a key at its last read.
      *
-     * @param kind whether the key is a stream or a HyperLogLog
+     * @param kind STREAMS or HYPERLOGLOGS
      * @param summary fetched in the same transaction as the value; a separate fetch could miss a change that was later undone
      * @param isCheap whether the summary reveals every change, and costs less than reading the value
      */
@@ -57,11 +59,7 @@ final class SilentlyChangingKeys {
         this.hash = hash;
     }
 
-    /**
-     * Records a key's current DUMP payload. Returns whether it is a stream or a HyperLogLog.
-     *
-     * @param summaryReply the reply to {@link #summaryCommandForRead}
-     */
+    /** Tracks a key that was just read if it is a stream or a HyperLogLog, and forgets it otherwise. Returns whether it is one. */
     boolean onKeyRead(DatabaseKey key, byte @Nullable [] payload, Reply summaryReply) {
         int entryBytes = ENTRY_OVERHEAD_BYTES + key.name().remaining();
         usedBytes -= keys.remove(key) == null ? 0 : entryBytes;
@@ -134,7 +132,7 @@ final class SilentlyChangingKeys {
         return RDB_STREAM_TYPES.contains(type) || type >= FIRST_RECENT_RDB_TYPE ? Unreported.STREAMS : null;
     }
 
-    /** Queues all keys of a kind as possibly changed. Returns false if there were too many to track, so that a full scan is needed. */
+    /** Queues all keys of a kind as possibly changed. Returns false if there were too many to track, so that a round is needed. */
     boolean queueAllOfKind(Unreported kind, DirtyKeyQueue dirtyKeys) {
         keys.forEach((key, tracked) -> {
             if (tracked.kind() == kind) {

@@ -44,9 +44,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class SourcePrimaries implements AutoCloseable {
 
-    private static final RespCommand ROLE = RespCommand.INFO_REPLICATION;
-    private static final RespCommand ROLE_AND_RUN_ID = RespCommand.INFO;
-
     /** @param process the identity of the server process at connect time */
     record Primary(String shard, ServerConnection connection, SourceProcess process) implements Primaries.Connection {
         NodeAddress address() {
@@ -69,7 +66,7 @@ final class SourcePrimaries implements AutoCloseable {
     private final ServerAccess source;
     private final BitSet slots;
     private final Primaries<String, Primary> byShard = new Primaries<>();
-    /** Each primary's latest CLUSTER NODES reply, parsed. */
+    /** What each primary says in CLUSTER NODES: the slots that it owns, imports and migrates away, and those of the other nodes. */
     private final Map<Primary, SlotView> views = new HashMap<>();
 
     private final @Nullable Primary[] ownerBySlot = new Primary[KeySlot.COUNT];
@@ -97,7 +94,7 @@ final class SourcePrimaries implements AutoCloseable {
     void connect() throws RetryLaterException, InterruptedException {
         for (Map.Entry<Shard, Node> entry : currentPrimaries().entrySet()) {
             if (isRelevant(entry.getKey())) {
-                connect(entry.getKey(), entry.getValue(), null);
+                connect(entry.getKey(), entry.getValue(), /* nodeIds= */ null);
             }
         }
         if (primaries().isEmpty()) {
@@ -107,11 +104,7 @@ final class SourcePrimaries implements AutoCloseable {
         refreshSlots();
     }
 
-    /**
-     * Connects to a node and adds it to the primaries. Returns whether it was added.
-     *
-     * @param nodeIds the acceptable cluster node IDs; null to accept any node
-     */
+    /** Connects to a node, and returns whether it has added it to the primaries. If cluster node IDs are given, it must have one. */
     private boolean connect(Shard shard, Node node, @Nullable Set<String> nodeIds)
             throws RetryLaterException, InterruptedException {
         ServerConnection connection = source.connect(
@@ -128,9 +121,10 @@ final class SourcePrimaries implements AutoCloseable {
             if (NoTouch.isSafe(server)) {
                 connection.callOrError("CLIENT", "NO-TOUCH", "ON");
             }
-            Reply role = connection.call(node.info() == null ? ROLE_AND_RUN_ID : ROLE);
-            SourceProcess process = SourceProcess.of(server, role.info());
-            hidesReplicationId |= node.info() == null;
+            boolean hidesId = node.info() == null; // the topology has no replication info of such a node
+            Reply replication = connection.call(hidesId ? RespCommand.INFO : RespCommand.INFO_REPLICATION);
+            SourceProcess process = SourceProcess.of(server, replication.info());
+            hidesReplicationId |= hidesId;
             byShard.put(shard.name(), new Primary(shard.name(), connection, process));
             kept = true;
             return true;
@@ -160,7 +154,7 @@ final class SourcePrimaries implements AutoCloseable {
         return false;
     }
 
-    /** A primary without slots counts too, since it takes writes as soon as it imports one. */
+    /** The primaries by the topology. A reachable one without slots counts too, since it takes writes as soon as it imports one. */
     private Map<Shard, Node> currentPrimaries() throws RetryLaterException {
         Map<Shard, Node> primaries = new LinkedHashMap<>();
         for (Shard shard : source.shards()) {
@@ -176,8 +170,8 @@ final class SourcePrimaries implements AutoCloseable {
     }
 
     /**
-     * Returns the primaries that neither owned nor imported any of the slots at the last {@link #refreshSlots}. Never returns all
-     * primaries, because one is needed to learn the slots' new owners.
+     * The primaries that neither owned nor imported any of the slots at the last {@link #refreshSlots}, by their own and the others'
+     * accounts. Never returns all primaries, because one is needed to learn the slots' new owners.
      */
     List<Primary> unneeded() {
         if (coversAllSlots()) {
@@ -236,15 +230,16 @@ final class SourcePrimaries implements AutoCloseable {
     /** Sends the requests to their primaries in parallel. Returns the replies to each, which may be errors. */
     List<List<Reply>> execute(List<Request> requests) throws RetryLaterException, InterruptedException {
         Map<Primary, Pipeline> pipelines = new HashMap<>();
+        // For each request: the pipeline of its primary, and the index of its first reply there.
         Pipeline[] pipelineByRequest = new Pipeline[requests.size()];
         int[] positions = new int[requests.size()];
         for (int i = 0; i < positions.length; i++) {
             Request request = requests.get(i);
-            // Consecutive requests for the same primary skip the map lookup.
-            pipelineByRequest[i] = i > 0
-                            && pipelineByRequest[i - 1].primary.connection()
+            Pipeline previous = i == 0 ? null : pipelineByRequest[i - 1]; // saves most map lookups
+            pipelineByRequest[i] = previous != null
+                            && previous.primary.connection()
                                     == request.primary().connection()
-                    ? pipelineByRequest[i - 1]
+                    ? previous
                     : pipelines.computeIfAbsent(request.primary(), Pipeline::new);
             positions[i] = pipelineByRequest[i].add(request);
         }
@@ -281,16 +276,14 @@ final class SourcePrimaries implements AutoCloseable {
         return databases;
     }
 
-    /**
-     * Reads slot ownership from each primary, because the cached topology lags while slots move. Connects to any new owner or importer of
-     * the slots.
-     */
+    /** Asks the primaries who owns the slots, since the topology lags while slots move. Connects to each new owner or importer. */
     void refreshSlots() throws RetryLaterException, InterruptedException {
         if (!source.isSharded()) {
             Arrays.fill(ownerBySlot, primaries().getFirst());
             return;
         }
-        for (Set<String> unknown = readViews(); !unknown.isEmpty(); unknown = readViews()) {
+        for (Set<String> unknown = refreshViews(); !unknown.isEmpty(); unknown = refreshViews()) {
+            // With all slots, all primaries were connected at the start, so a new one calls for a new session.
             if (coversAllSlots() || !connectToOneOf(unknown)) {
                 throw reportFailure(primaries().getFirst(), Message.of("sync.source.unknown-primary"));
             }
@@ -299,8 +292,7 @@ final class SourcePrimaries implements AutoCloseable {
         Arrays.fill(ownerBySlot, null);
         for (Map.Entry<Primary, SlotView> entry : views.entrySet()) {
             SlotView view = entry.getValue();
-            // At the end of a migration both nodes briefly claim the slot. The node that is not migrating it away
-            // wins.
+            // At the end of a migration both nodes briefly claim the slot. The receiving node wins.
             view.owned().stream()
                     .filter(slot ->
                             ownerBySlot[slot] == null || !view.migrating().containsKey(slot))
@@ -308,8 +300,8 @@ final class SourcePrimaries implements AutoCloseable {
         }
     }
 
-    /** Reads CLUSTER NODES from each primary. Returns the IDs of the needed nodes that are not connected. */
-    private Set<String> readViews() throws RetryLaterException, InterruptedException {
+    /** Reads CLUSTER NODES from each primary, and counts changes of owner. Returns the IDs of the needed nodes that are not connected. */
+    private Set<String> refreshViews() throws RetryLaterException, InterruptedException {
         List<Reply> replies = executeOnAll(RespCommand.CLUSTER_NODES);
         for (int i = 0; i < replies.size(); i++) {
             Primary primary = primaries().get(i);
@@ -385,7 +377,7 @@ final class SourcePrimaries implements AutoCloseable {
         byShard.close();
     }
 
-    /** The requests for one primary. It leaves database 0 selected. */
+    /** The requests for one primary, followed by an INFO that shows whether it still is that primary. It leaves database 0 selected. */
     private final class Pipeline {
         private final Primary primary;
         private final List<RespCommand> commands = new ArrayList<>();
@@ -415,7 +407,7 @@ final class SourcePrimaries implements AutoCloseable {
 
         void send() {
             select(0);
-            commands.add(hidesReplicationId ? ROLE_AND_RUN_ID : ROLE);
+            commands.add(hidesReplicationId ? RespCommand.INFO : RespCommand.INFO_REPLICATION);
             sent = primary.connection().sendAll(commands);
         }
 
@@ -428,8 +420,9 @@ final class SourcePrimaries implements AutoCloseable {
             for (int position : selectPositions) {
                 primary.connection().requireSuccess(replies.get(position), RespCommand.of("SELECT"));
             }
-            InfoText info =
-                    primary.connection().requireSuccess(replies.getLast(), ROLE).info();
+            InfoText info = primary.connection()
+                    .requireSuccess(replies.getLast(), RespCommand.INFO_REPLICATION)
+                    .info();
             String role = info.field("role");
             if (role != null && !role.equals("master")) {
                 throw reportFailure(primary, Message.of("sync.source.not-primary", primary.address()));

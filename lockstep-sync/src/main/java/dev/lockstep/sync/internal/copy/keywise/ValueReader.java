@@ -32,7 +32,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Each key is normally read in its own transaction: MULTI, PEXPIRETIME, DUMP, an optional summary command, EXEC. A server before Redis
  * 7.0 ({@code ExpiryQuery.RELATIVE}) gets PTTL and TIME instead of PEXPIRETIME. The <em>summary command</em> (XINFO STREAM or GETRANGE)
- * fingerprints a stream or HyperLogLog, so that the caller can later detect changes without another DUMP.
+ * fingerprints a stream or HyperLogLog, so that the caller can later detect changes without another DUMP. A server that is out of memory
+ * refuses transactions, and gets the expiry query before and after a plain DUMP instead.
  */
 final class ValueReader {
 
@@ -49,7 +50,7 @@ final class ValueReader {
      * @param payload the reply to DUMP; null if there is no such key
      * @param expireAtMillis epoch time; -1 if the key does not expire
      * @param toleranceMillis by how much another read of that time may differ
-     * @param summary the reply to the summary command, which fingerprints a stream or HyperLogLog; nil without one
+     * @param summary the reply to the summary command; nil without one
      */
     @SuppressWarnings("ArrayRecordComponent") // nobody compares values
     record Value(
@@ -75,20 +76,20 @@ final class ValueReader {
             @Nullable RespCommand summary) {
 
         Attempt withoutSummary() {
-            return new Attempt(key, primary, asking, false, null);
+            return new Attempt(key, primary, asking, withoutMulti, /* summary= */ null);
         }
 
         Attempt redirectedTo(Primary importer) {
-            return new Attempt(key, importer, true, withoutMulti, summary);
+            return new Attempt(key, importer, /* asking= */ true, withoutMulti, summary);
         }
 
         Attempt outsideTransaction() {
-            return new Attempt(key, primary, asking, true, null);
+            return new Attempt(key, primary, asking, /* withoutMulti= */ true, /* summary= */ null);
         }
     }
 
     private final SourcePrimaries source;
-
+    /** TYPE and the summary commands only save work, so one that the source has refused is not sent again. */
     private final Set<String> refusedOptionalCommands = new HashSet<>();
 
     ValueReader(SourcePrimaries source) {
@@ -133,7 +134,7 @@ final class ValueReader {
                 .toList();
     }
 
-    /** The answer of each key's owner to one command, which may be an error. */
+    /** Sends one command for each key to its owner, or to any primary if it has none. Returns the replies, which may be errors. */
     List<Reply> executeAtOwners(List<DatabaseKey> keys, Function<DatabaseKey, RespCommand> command)
             throws RetryLaterException, InterruptedException {
         List<Request> requests = new ArrayList<>();
@@ -175,8 +176,8 @@ final class ValueReader {
     }
 
     /**
-     * Refreshes slot ownership; call it if keys stayed unread. No read may be in flight, because its ASK redirect could then be followed to
-     * the importing node of a later migration.
+     * Refreshes slot ownership; call it if keys stayed unread. Never call it during a read: an ASK redirect that the read has received
+     * could then be followed to the importing node of a later migration.
      */
     void followSlotMoves() throws RetryLaterException, InterruptedException {
         source.refreshSlots();
@@ -188,7 +189,7 @@ final class ValueReader {
         return timer == null ? source.execute(requests) : timer.execute(source, requests);
     }
 
-    /** Parses the replies into values, and retries the reads that failed in a recoverable way. */
+    /** Turns each attempt into a value, a further attempt, or an unread key. Runs the further attempts, and returns all values. */
     private List<Value> collectValues(
             List<Attempt> attempts, List<List<Reply>> replies, @Nullable ReadTimer timer, List<DatabaseKey> unread)
             throws RetryLaterException, InterruptedException {
@@ -216,8 +217,8 @@ final class ValueReader {
     }
 
     /**
-     * Removes the summary command's reply from the end of the EXEC reply, and returns it. It is an error if the key is gone or has another
-     * type, which must not fail the read.
+     * Removes the summary command's reply from the end of the EXEC reply, and returns it. That reply is an error if the key is gone or has
+     * another type, and must not be mistaken for a failure of the read.
      */
     private static Reply takeSummary(List<Reply> replies) {
         List<Reply> reads = replies.getLast().elements();
@@ -235,7 +236,7 @@ final class ValueReader {
     private @Nullable Attempt nextAttempt(Attempt attempt, List<Reply> replies, Reply.Failure failure)
             throws RetryLaterException {
         RespCommand summary = attempt.summary();
-        // The last two replies are those of the summary command and EXEC.
+        // The summary command is to blame if no earlier reply is an error. Only the reply to EXEC follows its own.
         if (summary != null && isRefusal(failure) && firstFailure(replies.subList(0, replies.size() - 2)) == null) {
             if (refusedOptionalCommands.add(summary.name())) {
                 LOG.warn(
@@ -295,11 +296,11 @@ final class ValueReader {
         return null;
     }
 
-    /** Null if the expiry time changed around a read without a transaction. */
+    /** Returns null if the read had no transaction, and the expiry time has changed during it. The key then counts as unread. */
     private static @Nullable Value parseValue(Attempt attempt, List<Reply> replies, Reply summary) {
         List<Reply> reads = attempt.withoutMulti()
                 ? replies.stream()
-                        .filter(reply -> !(reply instanceof Reply.Status))
+                        .filter(reply -> !(reply instanceof Reply.Status)) // the OK of each ASKING
                         .toList()
                 : replies.getLast().elements();
         ExpiryQuery expiries = attempt.primary().connection().expiryQuery();

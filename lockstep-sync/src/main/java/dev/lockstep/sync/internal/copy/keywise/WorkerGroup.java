@@ -23,26 +23,24 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The workers of a key-by-key copy and their shared state, for one session. Each worker copies its own slots. The first failure of any
- * worker ends the session for all. Thread-safe.
- *
- * <p>Each worker begins with a round. The copy is live once all workers have finished that round.
+ * Runs the workers of a key-by-key copy for one session, and does what concerns them all: it prepares and watches the target, and combines
+ * their progress. The first failure of any worker ends the session for all. The copy is live once each worker has finished its first round.
+ * Thread-safe.
  */
 final class WorkerGroup {
-    /* The first worker runs on the copy's own thread, and every other worker on a new thread. The copy's thread opens the connections of
-     * all workers before it checks the source for data loss. So a worker cannot reach a server that lost its data after that check, unless
-     * the worker's slots move to such a server. */
+    /* The first worker runs on the copy's own thread, and every other worker on a new thread.
+     *
+     * All workers are connected before prepare() checks the source for data loss, and they never reconnect. So a server that restarts
+     * empty after the check cannot be read by mistake, unless a worker's slots move to it. */
 
     private static final long SYNCED_TIME_STEP_MILLIS = 500;
 
     private final KeywiseCopier.SharedState shared;
-    /** Writes the copy's progress records to the target. */
     private final KeywiseRecords records;
-
     private final FunctionLibraryCopier functions;
     private final AtomicInteger workersInFirstRound;
     private final IdentityHashMap<CompletableFuture<Void>, Integer> caughtUpWorkersByRequest = new IdentityHashMap<>();
-    /** Up to when the target has each worker's writes, in epoch milliseconds. */
+    /** Up to when the target has each worker's writes, in epoch milliseconds. A worker is identified by its queue. */
     private final Map<DirtyKeyQueue, Long> syncedMillisByWorker = new ConcurrentHashMap<>();
 
     private final CopyMetadata metadata;
@@ -74,13 +72,14 @@ final class WorkerGroup {
         return shared.partitions().size();
     }
 
-    /** Checks that the source has not lost writes, and writes the copy's records. Must precede the session's first write. */
+    /** Checks that copying would destroy no data, and writes the copy's records. Must precede the session's first write. */
     void prepare(SourcePrimaries source) throws RetryLaterException, InterruptedException {
         CopyParts parts = shared.parts();
         // A copy would be in vain while the target is evicting keys.
         evictions.requireEvictionStopped();
         SourceLossGuard guard = parts.newLossGuard(store, records.copyRecordNumber());
         wasLiveBefore = !guard.primariesWhenLive().isEmpty();
+        // These checks throw if another client has written to the target, or if the source has lost writes.
         parts.newForeignWrites(target).check(guard);
         for (SourcePrimaries.Primary primary : source.primaries()) {
             try (ServerConnection node = shared.source().probe(primary.address())) {
@@ -131,13 +130,14 @@ final class WorkerGroup {
             case RetryLaterException e -> throw e;
             case RuntimeException e -> throw e;
             case Error e -> throw e;
-            case null, default -> {}
+            case null, default -> {} // no failure, or the interrupt of stop()
         }
         evictions.poll(nowNanos);
         store.pollCanaries(nowNanos);
         storeSyncedTime();
     }
 
+    /** Stores the time up to which the target has the writes of all workers. A promotion reports it once the source is gone. */
     private void storeSyncedTime() {
         long millis = syncedMillisByWorker.size() == size() ? Collections.min(syncedMillisByWorker.values()) : 0;
         if (millis - storedSyncedMillis >= SYNCED_TIME_STEP_MILLIS) {
@@ -176,7 +176,7 @@ final class WorkerGroup {
         return functions;
     }
 
-    /** Called once by each worker after its first full scan. The last call records that the copy is live. */
+    /** Called once by each worker after its first round. The last call records that the copy is live. */
     void onFirstRoundDone(TargetNodes workerTarget) throws RetryLaterException, InterruptedException {
         if (workersInFirstRound.decrementAndGet() == 0) {
             records.markLive(workerTarget);
@@ -184,7 +184,7 @@ final class WorkerGroup {
         }
     }
 
-    /** Whether every worker has finished its first full scan in this session. */
+    /** Whether every worker has finished its first round in this session. */
     boolean isLive() {
         return live;
     }

@@ -12,8 +12,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class WrittenValueDigests {
 
-    /* Open addressing with linear probing. An entry is three longs: the hash of the name, the hash of name and payload (VALUE), and the
-     * expiry time (EXPIRY). The low 16 bits of VALUE are those of the payload's length, and the next bit says whether it is large. */
+    /* A hash table with linear probing, in one array. An entry is three longs:
+     * - The hash of the name; 0 if the entry is free.
+     * - VALUE: the low 16 bits of the payload's length, then one bit for a large payload, and above it the hash of name and payload.
+     * - EXPIRY: the expiry time in epoch milliseconds, or -1 for none. */
 
     private static final int VALUE = 1;
     private static final int EXPIRY = 2;
@@ -22,7 +24,7 @@ final class WrittenValueDigests {
     private static final long LENGTH_MASK = 0xffff;
     private static final long LARGE_BIT = LENGTH_MASK + 1;
 
-    /** Never compared as a time, since it is within the tolerance of -1, which means no expiry. */
+    /** Differs from every expiry time. It needs a test of its own, since 0 is within the tolerance of -1. */
     private static final long UNKNOWN_EXPIRY = 0;
 
     enum LastWritten {
@@ -49,7 +51,7 @@ final class WrittenValueDigests {
     private final SipHash hasher;
     private long[] table = new long[LONGS_PER_ENTRY * INITIAL_ENTRIES];
     private int size;
-    private boolean complete = true;
+    private boolean hasAllKeys = true;
 
     /** @param hasher with a random key, so that nobody can make two values look the same */
     WrittenValueDigests(long maxBytes, SipHash hasher) {
@@ -57,11 +59,7 @@ final class WrittenValueDigests {
         this.hasher = hasher;
     }
 
-    /**
-     * Remembers a value that is about to be written.
-     *
-     * @param toleranceMillis by how much two readings of the same expiry time may differ
-     */
+    /** Remembers a value that is about to be written. Two expiry times within the tolerance count as the same. */
     Change put(DatabaseKey key, byte[] payload, long expireAtMillis, long toleranceMillis) {
         long nameHash = hashOf(key, null);
         long valueHash = (hashOf(key, payload) & ~LENGTH_MASK & ~LARGE_BIT)
@@ -70,12 +68,12 @@ final class WrittenValueDigests {
         int index = find(nameHash);
         Change change;
         if (table[index] == 0) {
-            change = complete ? Change.NEW : Change.UNKNOWN;
+            change = hasAllKeys ? Change.NEW : Change.UNKNOWN;
             if (!ensureCapacity()) {
-                complete = false;
+                hasAllKeys = false;
                 return change;
             }
-            index = find(nameHash);
+            index = find(nameHash); // the table may have grown
             size++;
         } else if (table[index + VALUE] != valueHash) {
             change = ((table[index + VALUE] ^ valueHash) & LENGTH_MASK) == 0 ? Change.BYTES : Change.LENGTH;
@@ -91,7 +89,7 @@ final class WrittenValueDigests {
         return change;
     }
 
-    /** Resets the stored expiry time, so that the next {@link #put} reports a change. */
+    /** Makes the next {@link #put} of this key report a change. For an unknown key it only touches a free entry, which does no harm. */
     void forgetExpiry(DatabaseKey key) {
         table[find(hashOf(key, null)) + EXPIRY] = UNKNOWN_EXPIRY;
     }
@@ -99,7 +97,7 @@ final class WrittenValueDigests {
     LastWritten lastWritten(DatabaseKey key) {
         int index = find(hashOf(key, null));
         if (table[index] == 0) {
-            return complete ? LastWritten.NOTHING : LastWritten.SMALL;
+            return hasAllKeys ? LastWritten.NOTHING : LastWritten.SMALL;
         }
         return (table[index + VALUE] & LARGE_BIT) == 0 ? LastWritten.SMALL : LastWritten.LARGE;
     }
@@ -155,7 +153,7 @@ final class WrittenValueDigests {
         return (index + LONGS_PER_ENTRY) % table.length;
     }
 
-    /** Never 0, which marks a free entry. */
+    /** Hashes the name, and the payload if there is one. The lowest bit is always set, since 0 marks a free entry. */
     private long hashOf(DatabaseKey key, byte @Nullable [] payload) {
         hasher.reset();
         hasher.add(((long) key.database() << Integer.SIZE) | key.name().remaining());
