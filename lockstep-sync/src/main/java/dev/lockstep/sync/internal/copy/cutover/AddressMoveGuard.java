@@ -8,9 +8,7 @@ import dev.lockstep.sync.internal.transfer.source.SourceMoveDetector;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 
-/**
- * Aborts a cut-over if a managed service has pointed its address to a new primary, while the copy is still connected to the former primary.
- */
+/** Aborts a cut-over if a managed service has pointed its address to a new primary, while the copy still uses the former one. */
 public final class AddressMoveGuard {
 
     private AddressMoveGuard() {}

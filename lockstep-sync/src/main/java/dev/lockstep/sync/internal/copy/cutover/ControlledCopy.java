@@ -32,10 +32,7 @@ public interface ControlledCopy {
 
     void stopCopier();
 
-    /**
-     * Called in a member that has stopped copying for a cut-over. The leader, member 0, will delete this member's lease, which must not
-     * count as a failure.
-     */
+    /** Called in a follower that has stopped copying. The leader will delete its lease, which must not count as a failure. */
     void expectLeaseRemoval();
 
     /** Runs a cut-over. If that fails, the copy goes on if it can. */

@@ -24,30 +24,29 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Verifies during a cut-over that the target equals the source. It covers the slots that this process copies: all, or a part if several
- * members share the copy. Confined to one thread.
+ * Verifies during a cut-over that the target equals the source, in the slots that this process copies. It also tells whether the target has
+ * caught up, which the final comparison requires. Confined to one thread.
  *
- * <p>The keys are compared by a {@link Proof}. If that is an {@link IncrementalProof}, an <em>early</em> comparison checks all keys while
- * writes continue, and tracks the keys that change. Only those remain to be compared once writes have stopped, which keeps the downtime
- * short. A copy failure or a failover invalidates the early comparison.
+ * <p>While writes continue, call {@link #compareEarly}, {@link #converge}, and repeatedly {@link #refresh}. Once they have stopped, call
+ * {@link #requestCatchUp}, wait until {@link #describeBacklog} returns null, and call {@link #compareRemaining}. A {@link Proof} compares
+ * the keys. Only an {@link IncrementalProof} can do so early.
  */
 final class CutOverComparison implements AutoCloseable {
 
     private final ControlledCopy copy;
-    /** Follows the replication streams or, as a {@code KeywiseCopier}, copies changed keys individually ("key by key"). */
     private final SourceCopier copier;
-
     private final CopyParts parts;
     private final WriteStopMode stopMode;
     private final Proof proof;
     private final Consumer<String> progress;
 
-    private int attempts;
+    private int earlyAttempts;
     private IncrementalProof.@Nullable Comparison earlyComparison;
 
     /** The copy's failure count and the source's replication IDs when the early comparison began; null if there is no early comparison. */
     private @Nullable Baseline baseline;
 
+    /** The copy's failure count when the first key was compared, be it early or not. */
     private long failureCountAtStart;
 
     /** Completes when a key-by-key copy has copied its remaining keys. */
@@ -63,7 +62,7 @@ final class CutOverComparison implements AutoCloseable {
         this.progress = progress;
     }
 
-    /** Compares all keys while writes go on. Returns false if they can be compared only after the writes have ended. */
+    /** Runs the first pass of the early comparison. Returns false if keys can be compared only after writes have stopped. */
     boolean compareEarly() throws InterruptedException {
         Baseline before = currentBaseline();
         // begin() starts to track the changed keys. It returns null if the target cannot report its changes.
@@ -79,7 +78,7 @@ final class CutOverComparison implements AutoCloseable {
             return false;
         }
         baseline = before;
-        attempts++;
+        earlyAttempts++;
         progress.accept("Comparing source and target while writes continue ...");
         earlyComparison.compareAll();
         copy.awaitInSync(progress);
@@ -88,13 +87,14 @@ final class CutOverComparison implements AutoCloseable {
 
     /** Follows {@link #compareEarly}: compares the keys that have changed until few are left, and returns the cut-over's next step. */
     Step converge() throws InterruptedException {
-        boolean mayBeEqual = Objects.requireNonNull(earlyComparison).converge(stopMode == WriteStopMode.PAUSE);
+        boolean pausesWrites = stopMode == WriteStopMode.PAUSE;
+        boolean mayBeEqual = Objects.requireNonNull(earlyComparison).converge(pausesWrites);
         return afterEarlyComparison(mayBeEqual, invalidationReason());
     }
 
     /**
-     * An early comparison is useful if writes are still running: they will be paused (PAUSE), or the operator will be asked to stop them
-     * (ASK). A key-by-key copy without change notifications lags by a whole scan, so the comparison would hardly converge.
+     * In mode STOPPED there is no downtime left to save. In mode ASK, a key-by-key copy without change feeds is left out too: it lags by a
+     * whole scan, so the comparison would hardly converge.
      */
     private boolean canCompareEarly() {
         return stopMode == WriteStopMode.PAUSE || (stopMode == WriteStopMode.ASK && !lacksChangeFeed());
@@ -104,7 +104,10 @@ final class CutOverComparison implements AutoCloseable {
         return copier instanceof KeywiseCopier keywise && keywise.changeDetection() == ChangeDetection.Kind.NONE;
     }
 
-    /** Null unless there is an early comparison. */
+    boolean hasComparedEarly() {
+        return baseline != null;
+    }
+
     @Nullable
     Baseline baseline() {
         return baseline;
@@ -121,13 +124,10 @@ final class CutOverComparison implements AutoCloseable {
                 : "sync was interrupted by a transient failure";
     }
 
-    /**
-     * Returns the cut-over's next step: report a difference if {@code mayBeEqual} is false, repeat the early comparison if it is invalid,
-     * and otherwise stop the writes. Before a repetition, discards the current comparison and waits for the copy to catch up.
-     */
+    /** Returns the cut-over's next step. If that is to repeat an invalid early comparison, first discards it and lets the copy catch up. */
     private Step afterEarlyComparison(boolean mayBeEqual, @Nullable String invalidationReason)
             throws InterruptedException {
-        Step next = CutOverDecision.afterEarlyComparison(stopMode, attempts, mayBeEqual, invalidationReason);
+        Step next = CutOverDecision.afterEarlyComparison(stopMode, earlyAttempts, mayBeEqual, invalidationReason);
         if (next == Step.COMPARE_EARLY) {
             progress.accept("Restarting the comparison, because " + invalidationReason + ".");
             closeComparison();
@@ -136,7 +136,7 @@ final class CutOverComparison implements AutoCloseable {
         return next;
     }
 
-    /** Discards an early comparison that has become invalid, so that it is repeated. Throws after too many attempts. */
+    /** Discards an early comparison that has become invalid, and returns COMPARE_EARLY to repeat it. Throws after too many attempts. */
     Step discard(@Nullable String invalidationReason) throws InterruptedException {
         return afterEarlyComparison(/* mayBeEqual= */ true, invalidationReason);
     }
@@ -205,10 +205,7 @@ final class CutOverComparison implements AutoCloseable {
                 .toList();
     }
 
-    /**
-     * Keeps only the positions of the shards from which this process copies slots. The copier's progress lists all these shards, even
-     * before their copy has begun.
-     */
+    /** Keeps the positions of the shards that this process copies from. Its progress lists them all, even before they have begun. */
     private List<PrimaryPosition> filterOwnShards(List<PrimaryPosition> positions) {
         if (parts.options().member.isOnly()) {
             return positions;
@@ -231,7 +228,7 @@ final class CutOverComparison implements AutoCloseable {
                 : proof.holds();
     }
 
-    /** Publishes the result of {@link #compareRemaining}. */
+    /** Shows the user what {@link #compareRemaining} has found. Without an early comparison, the proof has done so itself. */
     void publishResult() {
         if (earlyComparison != null) {
             earlyComparison.report();

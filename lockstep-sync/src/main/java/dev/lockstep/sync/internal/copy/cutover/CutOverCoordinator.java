@@ -22,17 +22,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs one cut-over: compares source and target, stops the source's writes, applies and compares the rest, ends the copy, and hands the
- * target to the application. {@link CutOverDecision} chooses the steps. If several members share the copy, this runs in member 0, and the
- * others are its followers. Confined to one thread.
+ * Runs one cut-over, as the leader if several members share the copy: compares source and target, stops the source's writes, applies and
+ * compares the rest, ends the copy, and hands the target to the application. Confined to one thread.
  *
- * <p>The <em>early</em> comparison runs while writes continue. Writes then stop in one of three ways:
- *
- * <ul>
- *   <li>PAUSE: this class sends CLIENT PAUSE.
- *   <li>STOPPED: the operator has already stopped the writers, and any write aborts the cut-over.
- *   <li>ASK: the operator is prompted to stop the writers. Until the copy ends, any write leads back to waiting for that.
- * </ul>
+ * <p>Each step's method does the work, and passes what it has seen to {@link CutOverDecision}. That returns the next step, or throws to
+ * abort the cut-over, as after a failure of the copy or a forbidden write. An abort ends the pause and reopens the source.
  */
 public final class CutOverCoordinator implements CutOverTask {
 
@@ -42,7 +36,7 @@ public final class CutOverCoordinator implements CutOverTask {
 
     /** The process that has asked for the cut-over, and tells the operator when to switch the application. */
     public interface Requester {
-        /** Returns once it has recently shown that it is running. */
+        /** Returns once it has recently shown that it is running. Without it, nobody would switch the application. */
         void awaitAlive() throws InterruptedException;
     }
 
@@ -63,21 +57,12 @@ public final class CutOverCoordinator implements CutOverTask {
     private final CutOverListener listener;
     private final Requester requester;
     private final Consumer<String> progress;
-    /** Makes the target independent, by deleting the progress records and other metadata keys that the copy has stored there. */
     private final TargetHandOver handOver;
-    /**
-     * Compares the slots of this process. Its {@code baseline()} has the replication IDs at the start of the early comparison, and is null
-     * if there is no early comparison. Its {@code refresh()} compares the recently changed keys. A failover or a copy failure invalidates
-     * the early comparison.
-     */
     private final CutOverComparison comparison;
-    /**
-     * Sends instructions to the other members. Its await methods run the given task while they wait, and return false if a member has found
-     * a difference.
-     */
+    /** The other members, if any. The await methods run a task meanwhile, and return false if a member has found a difference. */
     private final CutOverFollowers followers;
 
-    /** Detects client writes from the source's INFO counters. Started only if writes are not paused. */
+    /** Detects client writes from the source's INFO counters. Started only in the modes STOPPED and ASK. */
     private final SourceWriteMonitor writeMonitor;
 
     /** Aborts the cut-over during a Sentinel failover of the source, in which two nodes may accept writes. */
@@ -88,7 +73,7 @@ public final class CutOverCoordinator implements CutOverTask {
     /** The write activity observed up to the moment that writes stopped. */
     private SourceWriteMonitor.Activity activityAtStop;
 
-    /** Null unless the operator is asked to stop the writers. */
+    /** Null unless the mode is ASK. */
     private @Nullable WriterStopWaiter stopWaiter;
 
     /** The replication positions of the source's primaries once writes have stopped; empty before that. */
@@ -133,20 +118,24 @@ public final class CutOverCoordinator implements CutOverTask {
                 followers.throwIfFailed();
                 progress.accept(line);
             });
-            CopyParts parts = copy.parts();
-            new CutOverChecks(copy.source(), parts.targetAccess().servers(), parts.options())
-                    .requirePossible(pause.usesClientPause(), options.leavesSourceOpen());
-            AddressMoveGuard.requireNeitherSideMoved(copy);
-            followers.throwIfFailed();
+            requirePossible();
             if (stopMode == WriteStopMode.ASK) {
                 startWriteMonitor();
                 stopWaiter = new WriterStopWaiter(
-                        writeMonitor, clocks, parts.changedKeys(), progress, listener::stopTheWriters);
+                        writeMonitor, clocks, copy.parts().changedKeys(), progress, listener::stopTheWriters);
             }
             return runSteps();
         } finally {
             comparison.cancelCatchUp();
         }
+    }
+
+    private void requirePossible() throws InterruptedException {
+        CopyParts parts = copy.parts();
+        new CutOverChecks(copy.source(), parts.targetAccess().servers(), parts.options())
+                .requirePossible(pause.usesClientPause(), options.leavesSourceOpen());
+        AddressMoveGuard.requireNeitherSideMoved(copy);
+        followers.throwIfFailed();
     }
 
     /**
@@ -183,13 +172,13 @@ public final class CutOverCoordinator implements CutOverTask {
 
     private Step compareEarly() throws InterruptedException {
         boolean isEarly = comparison.compareEarly();
-        if (!followers.awaitReady(comparison::refresh)) {
+        if (!followers.awaitReady(comparison::refresh)) { // refresh() compares the keys that change meanwhile
             return Step.REPORT_UNEQUAL;
         }
         if (!isEarly) {
             return CutOverDecision.stepToStopWrites(stopMode);
         }
-        connect(); // connect first: keys that changed during a later connect would lengthen the pause
+        connect(); // now, because the keys that change between converge() and the pause lengthen the pause
         return comparison.converge();
     }
 
@@ -230,12 +219,10 @@ public final class CutOverCoordinator implements CutOverTask {
         activityAtStop = writeMonitor.activity();
     }
 
-    /**
-     * Mode ASK: waits until the source has had no writes for a while. If {@code positions} is set, a later step has returned here, for
-     * example after another write.
-     */
+    /** Mode ASK: waits until the source has had no writes for a while. Later steps return here, for example after another write. */
     private Step awaitStop(WriterStopWaiter waiter) throws InterruptedException {
-        if (positions.isEmpty()) {
+        boolean isFirstWait = positions.isEmpty();
+        if (isFirstWait) {
             connect();
         } else if (writeMonitor.activity().hasWritesSince(activityAtStop)) {
             progress.accept("A client has written to source node "
@@ -244,8 +231,9 @@ public final class CutOverCoordinator implements CutOverTask {
         comparison.cancelCatchUp();
         positions = List.of();
         Baseline baseline = comparison.baseline();
+        // Null if the task has ended the wait, because the early comparison is invalid.
         SourceWriteMonitor.Activity quiet =
-                waiter.awaitQuiet(comparison.longDowntimeWarning(), baseline != null, () -> {
+                waiter.awaitQuiet(comparison.longDowntimeWarning(), /* withHeadStart= */ baseline != null, () -> {
                     followers.throwIfFailed();
                     return comparison.refresh();
                 });
@@ -295,20 +283,21 @@ public final class CutOverCoordinator implements CutOverTask {
     private Step compare() throws InterruptedException {
         handOver.awaitReplicas();
         progress.accept("The target has all acknowledged writes. Comparing"
-                + (comparison.baseline() == null ? "" : " the remaining keys") + " ...");
+                + (comparison.hasComparedEarly() ? " the remaining keys" : "") + " ...");
         if (stopMode == WriteStopMode.ASK) {
-            return compareUnpaused();
+            return compareInAskMode();
         }
         boolean equal = comparison.compareRemaining();
         comparison.publishResult();
         equal &= followers.awaitAcks(this::checkPause);
         String writtenPrimary = findWrittenPrimary();
-        positions = pause.renewAndVerify();
+        positions = pause.renewAndVerify(); // they have advanced by the pings to replicas
         copy.throwIfFailed();
         return CutOverDecision.afterComparison(equal, writtenPrimary, comparison.hadCopyFailure());
     }
 
-    private Step compareUnpaused() throws InterruptedException {
+    /** A write during the comparison makes its result meaningless, so a difference is published only if the source has stayed quiet. */
+    private Step compareInAskMode() throws InterruptedException {
         boolean equal;
         try {
             equal = comparison.compareRemaining();
@@ -316,7 +305,7 @@ public final class CutOverCoordinator implements CutOverTask {
             if (comparison.invalidationReason() == null) {
                 throw e;
             }
-            return Step.AWAIT_STOP; // which begins the comparison again
+            return Step.AWAIT_STOP; // that step restarts an invalid comparison
         }
         boolean followersEqual =
                 followers.awaitAcks(() -> !writeMonitor.activity().hasWritesSince(activityAtStop));
@@ -370,27 +359,27 @@ public final class CutOverCoordinator implements CutOverTask {
     private CutOver handOverTarget() throws InterruptedException {
         followers.requireActive(); // a member that has given up would resume copying
         handOver.removeRecords(comparison.shardNumbers(positions), proof, pause::throwIfBroken);
-        if (stopMode != WriteStopMode.ASK && comparison.baseline() == null) {
-            // After an early comparison the pause must be short, so close() does this.
+        // An early comparison was made to keep the downtime short, so it leaves this to close(). So does mode ASK.
+        if (stopMode != WriteStopMode.ASK && !comparison.hasComparedEarly()) {
             handOver.removeRemainingMetadata();
         }
-        closure.begin();
+        closure.rejectWrites();
         failoverGuard.requireNoFailover();
         if (stopMode == WriteStopMode.ASK) {
-            return finishUnpaused();
+            return finishInAskMode();
         }
         CutOverDecision.requireNoWriteAtHandOver(findWrittenPrimary());
-        Duration held = pause.hold(options.hold());
-        return closure.commit(timeWithoutWrites(), held);
+        Duration remainingPause = pause.hold(options.hold());
+        return closure.commit(timeWithoutWrites(), remainingPause);
     }
 
-    private CutOver finishUnpaused() throws InterruptedException {
-        String connectedWritersWarning = writeMonitor.collectWriters().connectedWritersWarning();
+    private CutOver finishInAskMode() throws InterruptedException {
+        String connectedWritersWarning = writeMonitor.takeWriterReport().connectedWritersWarning();
         SourceWriteMonitor.Activity activity = writeMonitor.sampleNow();
         CutOverDecision.requireNoWriteAtHandOver(findWrittenPrimary(activity));
         comparison.publishResult();
         progress.accept(activity.describe() + connectedWritersWarning);
-        return closure.commit(timeWithoutWrites(), Duration.ZERO);
+        return closure.commit(timeWithoutWrites(), /* held= */ Duration.ZERO);
     }
 
     private Duration timeWithoutWrites() {

@@ -9,19 +9,16 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state machine of a cut-over, which stops the source's writes, verifies the target and ends the copy. Each pure function picks the
- * step that follows another, or aborts with a {@link SyncException} that gives the reason and the state of both sides.
+ * The state machine of a cut-over. Each pure function picks the step that follows another, or aborts with a {@link SyncException} that
+ * gives the reason and the state of both sides.
  */
 final class CutOverDecision {
 
-    /* Every write that the source acknowledged is at or below the offsets read after the pause began. So a target that has reached them has
-     * everything. The comparison checks that before anything is removed.
+    /* Every write that the source acknowledged is at or below the offsets read after the pause began. So a target that has reached them
+     * has everything. The comparison checks that before anything is removed.
      *
-     * An early comparison (one that runs while writes continue) relies on the stream to report every change. A transient failure of the
-     * copy, or a new replication ID at the source, may leave a gap, so either invalidates it.
-     *
-     * If the operator stops the writers instead of a pause, nothing blocks a write. Until the copy ends, any write then leads back to
-     * AWAIT_STOP. */
+     * An early comparison relies on the copy to report every changed key. After a transient failure of the copy, or with a new
+     * replication ID at the source, a change may have gone unreported. */
 
     private static final int MAX_COMPARISON_ATTEMPTS = 3;
     private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(30);
@@ -48,9 +45,7 @@ final class CutOverDecision {
         REPORT_UNEQUAL
     }
 
-    /**
-     * The copy's count of transient failures, and the replication ID of each shard. Neither may change once an early comparison has begun.
-     */
+    /** The copy's count of transient failures, and each shard's replication ID. Neither may change during an early comparison. */
     record Baseline(long failureCount, Map<String, String> replicationIds) {
 
         boolean matchesReplicationIds(List<PrimaryPosition> positions) {
@@ -58,10 +53,7 @@ final class CutOverDecision {
                     .allMatch(position -> position.replicationId().equals(replicationIds.get(position.shard())));
         }
 
-        /**
-         * Translates another process's position. Each process names a shard after the first primary it saw, so shards are matched by
-         * replication ID.
-         */
+        /** Renames another process's position, by its replication ID. Each process names a shard after the first primary it saw. */
         PrimaryPosition withLocalShardName(PrimaryPosition position) {
             return replicationIds.entrySet().stream()
                     .filter(shard -> shard.getValue().equals(position.replicationId()))
@@ -74,12 +66,7 @@ final class CutOverDecision {
 
     private CutOverDecision() {}
 
-    /**
-     * Chooses the step after an early comparison. The {@code stopMode} ASK means that the operator will be asked to stop the writers.
-     *
-     * @param attempt counts the early comparisons from 1
-     * @param invalidationReason why the comparison no longer knows which keys have changed; null if it does
-     */
+    /** The attempts count from 1. The invalidation reason is null if the comparison still knows which keys have changed. */
     static Step afterEarlyComparison(
             WriteStopMode stopMode, int attempt, boolean mayBeEqual, @Nullable String invalidationReason) {
         if (!mayBeEqual) {
@@ -103,12 +90,16 @@ final class CutOverDecision {
         return stopMode == WriteStopMode.ASK ? Step.AWAIT_STOP : Step.PAUSE;
     }
 
-    /** @param baseline the baseline of the early comparison; null if there was none */
     static Step afterPause(@Nullable Baseline baseline, List<PrimaryPosition> positions) {
+        requireSamePrimaries(baseline, positions);
+        return Step.APPLY_THE_REST;
+    }
+
+    /** @param baseline the baseline of the early comparison; null if there was none */
+    static void requireSamePrimaries(@Nullable Baseline baseline, List<PrimaryPosition> positions) {
         if (baseline != null && !baseline.matchesReplicationIds(positions)) {
             throw primaryReplaced();
         }
-        return Step.APPLY_THE_REST;
     }
 
     private static SyncException primaryReplaced() {
@@ -167,22 +158,20 @@ final class CutOverDecision {
     }
 
     /**
-     * As {@link #afterComparison}, if the operator was asked to stop the writers.
+     * As {@link #afterComparison}, in mode ASK. A write or a failure does not abort the cut-over there, but leads back to waiting.
      *
      * @param quiet whether the source is known to have taken no write since the rest began to be applied
      */
     static Step afterUnpausedComparison(boolean equal, boolean quiet, boolean hadFailure) {
-        return quiet && !hadFailure ? afterComparison(equal, null, false) : Step.AWAIT_STOP;
+        if (!quiet || hadFailure) {
+            return Step.AWAIT_STOP;
+        }
+        return equal ? Step.APPLY_THE_PINGS : Step.REPORT_UNEQUAL;
     }
 
     static Step afterEndOfCopy(
             WriteStopMode stopMode, @Nullable String backlog, @Nullable String writtenPrimary, boolean hadFailure) {
-        requireNoFailure(hadFailure);
-        if (backlog != null) {
-            throw new SyncException(
-                    "Sync stopped before the cut-over completed. The source accepts writes again; restart sync, and"
-                            + " retry the cut-over");
-        }
+        requireCompleteCopy(backlog, hadFailure);
         if (stopMode == WriteStopMode.ASK && writtenPrimary != null) {
             throw new SyncException("A client wrote to source node " + writtenPrimary
                     + " just as sync stopped for the cut-over, so the target may be missing that write. Do not"
@@ -191,6 +180,16 @@ final class CutOverDecision {
         }
         requireNoWrite(writtenPrimary);
         return Step.HAND_OVER;
+    }
+
+    /** @param backlog describes what the target lacks now that the copy has stopped; null if nothing */
+    static void requireCompleteCopy(@Nullable String backlog, boolean hadFailure) {
+        requireNoFailure(hadFailure);
+        if (backlog != null) {
+            throw new SyncException(
+                    "Sync stopped before the cut-over completed. The source accepts writes again; restart sync, and"
+                            + " retry the cut-over");
+        }
     }
 
     /** @param writtenPrimary a primary that has run a write since the copy ended; null if none has */

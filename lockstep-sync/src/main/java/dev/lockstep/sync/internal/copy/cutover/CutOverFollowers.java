@@ -18,11 +18,11 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The leader's handle on the other members of a shared copy during a cut-over. It sends them instructions, and waits for their
- * acknowledgements. Member 0 is the leader; a single process has no followers. Confined to one thread.
+ * The leader's handle on its followers during a cut-over. It sends them instructions, and waits for their acknowledgements. A single
+ * process has no followers. Confined to one thread.
  *
- * <p>Instructions are numbered. Number 0 tells a follower to compare its slots of source and target while writes continue; it is
- * <em>ready</em> once it has acknowledged that. Later instructions come after writes have stopped.
+ * <p>Instructions are numbered. The first, GET_READY, tells a follower to run its early comparison. The follower is <em>ready</em> once it
+ * has acknowledged that. Later instructions come after writes have stopped.
  */
 final class CutOverFollowers implements AutoCloseable {
     /* The leader sends each follower a CutOverRequest, like the one that it got from the operator. Requests and statuses expire unless
@@ -59,7 +59,7 @@ final class CutOverFollowers implements AutoCloseable {
     }
 
     void instruct(MemberInstruction.Kind kind, List<PrimaryPosition> positions) {
-        broadcast(new MemberInstruction(instruction.sequence() + 1, kind, positions, null));
+        broadcast(new MemberInstruction(instruction.sequence() + 1, kind, positions, /* result= */ null));
     }
 
     void announceDone(CutOver result) {
@@ -92,13 +92,10 @@ final class CutOverFollowers implements AutoCloseable {
                 "The cut-over was cancelled because of sync process " + follower.member + ". " + reason);
     }
 
-    /**
-     * Waits until all followers are ready, running {@code refresh} periodically. Returns false if a follower has already found a difference
-     * between source and target.
-     */
+    /** Waits until all followers are ready, running {@code refresh} periodically. Returns false if one has found a difference. */
     boolean awaitReady(WriterStopWaiter.PeriodicTask refresh) throws InterruptedException {
-        await(0, REFRESH_INTERVAL, () -> {
-            refresh.run();
+        await(MemberInstruction.READY_SEQUENCE, REFRESH_INTERVAL, () -> {
+            refresh.run(); // if the comparison has become invalid, a later step notices
             return followers.stream().noneMatch(Follower::foundEarlyDifference);
         });
         return followers.stream().noneMatch(Follower::foundEarlyDifference);
@@ -113,9 +110,7 @@ final class CutOverFollowers implements AutoCloseable {
                 && followers.stream().allMatch(Follower::mayBeEqual);
     }
 
-    /**
-     * Waits until all followers have acknowledged an instruction, running the task periodically. Returns false as soon as the task does.
-     */
+    /** Waits until all followers have acknowledged an instruction. Runs the task periodically, and returns false as soon as that does. */
     private boolean await(long sequence, Duration taskInterval, WriterStopWaiter.PeriodicTask task)
             throws InterruptedException {
         long nextTaskNanos = clocks.nowNanos();
@@ -128,7 +123,7 @@ final class CutOverFollowers implements AutoCloseable {
             if (pending.isEmpty()) {
                 return true;
             }
-            if (pausesSource && sequence > 0) { // the source's clients are waiting
+            if (pausesSource && sequence > MemberInstruction.READY_SEQUENCE) { // paused clients cannot wait long
                 pending.forEach(Follower::requireActive);
             }
             if (clocks.nowNanos() - lastReportNanos > ControlledCopy.REPORT_INTERVAL.toNanos()) {
@@ -164,7 +159,7 @@ final class CutOverFollowers implements AutoCloseable {
     public void close() {
         boolean interrupted = Thread.interrupted();
         if (instruction.kind() != MemberInstruction.Kind.DONE) {
-            followers.forEach(follower -> follower.thread.interrupt());
+            followers.forEach(follower -> follower.thread.interrupt()); // an interrupted sender cancels its request
         }
         long deadlineNanos = clocks.nowNanos() + CLOSE_TIMEOUT.toNanos();
         for (Follower follower : followers) {
@@ -184,10 +179,7 @@ final class CutOverFollowers implements AutoCloseable {
     private final class Follower implements CutOverListener {
 
         private final Member member;
-        /**
-         * Writes the request and the instructions to a key in the target, and reads the member's status from there. Its {@code latestAck()}
-         * is null while the member is not ready.
-         */
+        /** Exchanges instructions and acknowledgements through the target. {@code latestAck()} is null until the member is ready. */
         private final CutOverRequestSender sender;
 
         private final Thread thread;
@@ -233,7 +225,7 @@ final class CutOverFollowers implements AutoCloseable {
 
         boolean foundEarlyDifference() {
             MemberInstruction.Ack ack = sender.latestAck();
-            return ack != null && ack.sequence() == 0 && !ack.mayBeEqual();
+            return ack != null && ack.sequence() == MemberInstruction.READY_SEQUENCE && !ack.mayBeEqual();
         }
 
         void requireActive() {

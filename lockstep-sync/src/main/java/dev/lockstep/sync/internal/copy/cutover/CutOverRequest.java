@@ -30,8 +30,12 @@ public record CutOverRequest(
             Duration minQuietPeriod,
             boolean leavesSourceOpen) {
 
-        public static final Options DEFAULTS =
-                new Options(Duration.ZERO, /* mayPause= */ true, false, Duration.ZERO, false);
+        public static final Options DEFAULTS = new Options(
+                /* hold= */ Duration.ZERO,
+                /* mayPause= */ true,
+                /* comparesPaused= */ false,
+                /* minQuietPeriod= */ Duration.ZERO,
+                /* leavesSourceOpen= */ false);
 
         public Options withHold(Duration time) {
             return new Options(time, mayPause, comparesPaused, minQuietPeriod, leavesSourceOpen);
@@ -59,13 +63,14 @@ public record CutOverRequest(
     }
 
     CutOverRequest cancelled() {
-        return new CutOverRequest(id, recipient, options, true, instruction);
+        return new CutOverRequest(id, recipient, options, /* isCancelled= */ true, instruction);
     }
 
     CutOverRequest withInstruction(MemberInstruction next) {
         return new CutOverRequest(id, recipient, options, isCancelled, next);
     }
 
+    /** The property names are a stored format, so some differ from the names in the code. */
     Properties toProperties() {
         Properties fields = new Properties();
         fields.setProperty("id", id);

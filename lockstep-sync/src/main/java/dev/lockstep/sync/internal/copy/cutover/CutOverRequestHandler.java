@@ -28,15 +28,19 @@ import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Executes a {@link CutOverRequest} on a running copy: stops the source's writes, verifies the target, and ends the copy. If several
- * members share the copy, member 0 coordinates the cut-over, and the others follow its instructions.
+ * Executes on a running copy what other processes ask of it: a {@link CutOverRequest}, as the leader or as a follower, or the
+ * {@link DrainRequest} of a promotion.
  *
- * @param proofFactory creates the {@link Proof} (the check that source and target are equal), which passes its detailed result to the given
- *     consumer
+ * @param proofFactory creates the check that source and target are equal, which must be an {@link IncrementalProof}, and which passes its
+ *     detailed result to the given consumer
  */
 record CutOverRequestHandler(ControlledCopy copy, Function<Consumer<VerifyResult>, Proof> proofFactory) {
 
-    /** @throws SyncException if the cut-over has failed */
+    /**
+     * @param requester used if this process is the leader
+     * @param leader used if this process is a follower
+     * @throws SyncException if the cut-over has failed
+     */
     OrderedCutOver cutOver(
             CutOverRequest.Options options,
             CutOverListener listener,
@@ -45,12 +49,9 @@ record CutOverRequestHandler(ControlledCopy copy, Function<Consumer<VerifyResult
             throws InterruptedException {
         CopyParts parts = copy.parts();
         AtomicReference<@Nullable VerifyResult> localResult = new AtomicReference<>();
-        // An IncrementalProof can compare most keys while writes continue. Each process compares only the slots that
-        // it copies.
         IncrementalProof incrementalProof = ((IncrementalProof) proofFactory.apply(localResult::set))
                 .inSlots(parts.selection().slots());
-        // The cut-over compares keys before the pause only if it gets an IncrementalProof. The lambda hides that type,
-        // so that all keys are compared after writes have stopped.
+        // Only an IncrementalProof gets an early comparison. The lambda hides that type, and so prevents one.
         Proof proof = options.comparesPaused()
                 ? () -> incrementalProof.verifyAll(listener::step, parts::nowNanos)
                 : (Proof) incrementalProof;
@@ -134,7 +135,10 @@ record CutOverRequestHandler(ControlledCopy copy, Function<Consumer<VerifyResult
         return results.stream().flatMap(result -> items.apply(result).stream()).toList();
     }
 
-    /** Follows the request of a promotion, and returns whether there is one. */
+    /**
+     * If a promotion (a cut-over after the loss of the source) is running, tells it whether the source still answers, and what is left in
+     * the spool. On DRAIN the copy also stops receiving, until that request is gone. Returns whether there is a promotion.
+     */
     boolean answerPromotion(ServerConnection metadataNode) throws RetryLaterException, InterruptedException {
         CopyParts parts = copy.parts();
         DrainRequest request = DrainRequest.read(metadataNode, parts.metadataKeys());
@@ -143,7 +147,7 @@ record CutOverRequestHandler(ControlledCopy copy, Function<Consumer<VerifyResult
             return false;
         }
         if (request == DrainRequest.DRAIN) {
-            copy.source().disconnectUnreachable();
+            copy.source().disconnectUnreachable(); // so that the drain does not wait for their timeouts
         }
         new DrainStatus(
                         DrainStatus.findReachedServer(copy.source().shards()),

@@ -22,8 +22,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Polls the target for {@link CutOverRequest}s addressed to this process, executes them one at a time, and writes their status back.
- * Requests come from the operator or, in a copy shared by several members, from the leader, member 0. Thread-safe.
+ * Polls the target for {@link CutOverRequest}s addressed to this process, executes them one at a time, and writes their status back. They
+ * come from the operator, or from the leader if this process is a follower. Between requests it answers a promotion, which ends the copy
+ * without the source. Thread-safe.
  */
 public final class CutOverRequestReceiver implements AutoCloseable {
     /* One thread communicates with the target, and another runs the cut-over. So the status is renewed during even the longest step, and a
@@ -62,8 +63,11 @@ public final class CutOverRequestReceiver implements AutoCloseable {
     private volatile @Nullable String cancelReason;
 
     private volatile MemberInstruction instruction = MemberInstruction.INITIAL;
+    /** Whether the operator's command has just renewed its request, and so is alive. Only the leader needs to know. */
     private volatile boolean isRequestRenewed;
+
     private volatile boolean isClosing;
+    private long requestSeenNanos;
     private String lastProblem = "";
 
     /** @param proofFactory creates the comparison of source and target, which passes its result to the given consumer */
@@ -139,9 +143,9 @@ public final class CutOverRequestReceiver implements AutoCloseable {
         instruction = request.instruction();
         Thread worker = Thread.ofPlatform().daemon().name("lockstep-cut-over").start(() -> execute(request));
         try {
-            long lastSeenNanos = clocks.nowNanos();
+            requestSeenNanos = clocks.nowNanos();
             while (!status.isFinal()) {
-                lastSeenNanos = heartbeat(request, lastSeenNanos, worker);
+                heartbeat(request, worker);
                 if (isClosing) {
                     cancel(worker, "sync is stopping");
                 }
@@ -158,35 +162,31 @@ public final class CutOverRequestReceiver implements AutoCloseable {
         }
     }
 
-    /**
-     * Writes the status, picks up the leader's latest instruction, and cancels the worker if the request was withdrawn or has expired.
-     *
-     * @return the time from which a missing request times out: unchanged while it is missing, and otherwise now
-     */
-    private long heartbeat(CutOverRequest request, long lastSeenNanos, Thread worker) throws InterruptedException {
+    /** Writes the status, picks up the leader's latest instruction, and cancels the worker if the request was withdrawn or has expired. */
+    private void heartbeat(CutOverRequest request, Thread worker) throws InterruptedException {
         try {
             mailbox.writeStatus(status);
             isRequestRenewed = !isFollower() && mailbox.readRequestAge().compareTo(MAX_REQUEST_AGE) < 0;
+            // A sender that has read the final status deletes its request, which is no reason to cancel.
             CutOverRequest current = status.isFinal() ? request : mailbox.readRequest();
             if (current != null && current.id().equals(request.id())) {
-                // A failover may bring back an earlier one.
+                requestSeenNanos = clocks.nowNanos();
+                // A failover of the target may bring back an earlier instruction.
                 if (current.instruction().sequence() > instruction.sequence()) {
                     instruction = current.instruction();
                 }
                 if (current.isCancelled()) {
                     cancel(worker, "the request was withdrawn");
                 }
-            } else if (clocks.nowNanos() - lastSeenNanos < MISSING_REQUEST_TIMEOUT.toNanos()) {
-                return lastSeenNanos;
-            } else {
+            } else if (clocks.nowNanos() - requestSeenNanos >= MISSING_REQUEST_TIMEOUT.toNanos()) {
                 String sender =
                         isFollower() ? "the coordinating sync process (member 0)" : "the command that requested it";
                 cancel(worker, sender + " has crashed, is hung, or cannot reach the target");
             }
         } catch (RetryLaterException | OperatorNeededException e) {
-            onMailboxFailure(e); // no timeout: the sender cannot renew its request either
+            onMailboxFailure(e);
+            requestSeenNanos = clocks.nowNanos(); // no timeout: the sender cannot renew its request either
         }
-        return clocks.nowNanos();
     }
 
     /** If the sender has died, {@link #heartbeat} interrupts the wait. */
@@ -224,6 +224,7 @@ public final class CutOverRequestReceiver implements AutoCloseable {
         }
     }
 
+    /** Runs on the worker thread. However it ends, even by an Error, it leaves a final status: a result or a failure. */
     private void execute(CutOverRequest request) {
         CutOverListener forwardingListener = new CutOverListener() {
             @Override
@@ -339,7 +340,7 @@ public final class CutOverRequestReceiver implements AutoCloseable {
         boolean interrupted = Thread.interrupted();
         try {
             if (!status.requestId().isEmpty() && !completion.isDone()) {
-                thread.join(FINAL_STATUS_TIMEOUT.toMillis());
+                thread.join(FINAL_STATUS_TIMEOUT.toMillis()); // a request may still need its final status
             }
             thread.interrupt();
             thread.join();

@@ -22,8 +22,7 @@ import org.jspecify.annotations.Nullable;
  * Sends one {@link CutOverRequest} to a running copy, through a key in the target. It keeps renewing the request, and relays the copy's
  * status to a listener until the cut-over has ended. Confined to one thread.
  *
- * <p>The operator's command uses it. If several members share the copy, their leader, member 0, also uses it to send instructions to each
- * other member.
+ * <p>The operator's command uses it. A leader also uses one for each follower, and calls its package-private methods from another thread.
  */
 public final class CutOverRequestSender implements AutoCloseable {
     /* The sender never simply exits: the cut-over could then succeed with nobody there to switch the application. It marks the request as
@@ -57,10 +56,7 @@ public final class CutOverRequestSender implements AutoCloseable {
     private final CutOverListener listener;
     private final LongSupplier nanoClock;
 
-    /**
-     * The member that receives the request. For an operator's request this starts as {@code Member.ONLY}, which stands for a copy run by a
-     * single process.
-     */
+    /** For an operator's request this starts as {@code Member.ONLY}, and becomes the leader if the copy turns out to have members. */
     private Member recipient;
     /** A placeholder until {@link #send} is called. */
     private volatile CutOverRequest request =
@@ -72,7 +68,7 @@ public final class CutOverRequestSender implements AutoCloseable {
     private volatile long statusWrittenNanos;
 
     private long lastRenewalNanos;
-    /** When the request was sent or cancelled, or its status was last read. */
+    /** Where the timeouts of {@link #onNoStatus} begin: at the sending, the cancellation, the last status or the last outage. */
     private long timeoutStartNanos;
 
     private Stage stage = Stage.SENT;
@@ -82,7 +78,6 @@ public final class CutOverRequestSender implements AutoCloseable {
     private boolean stopPromptShown;
     private boolean wasUnresponsive;
 
-    /** @param recipient a follower if the leader of a shared copy sends the request. Other threads may then call the package-private methods */
     public CutOverRequestSender(
             ServerAccess target,
             MetadataKeys metadataKeys,
@@ -99,7 +94,7 @@ public final class CutOverRequestSender implements AutoCloseable {
     /** Sends the request and waits for the outcome. An interrupt cancels it, unless the cut-over has already succeeded. */
     public OrderedCutOver send(String id, CutOverRequest.Options options) throws InterruptedException {
         try {
-            request = new CutOverRequest(id, findRecipientProcess(), options, false, instruction);
+            request = new CutOverRequest(id, resolveRecipient(), options, /* isCancelled= */ false, instruction);
         } catch (RetryLaterException e) {
             throw new SyncException("Cannot send the cut-over request: " + e.getMessage() + ". Try again", e);
         }
@@ -120,10 +115,7 @@ public final class CutOverRequestSender implements AutoCloseable {
         instruction = next;
     }
 
-    /**
-     * The member's latest acknowledgement of an instruction; null until the member has done its first comparison of source and target, or
-     * while it repeats that.
-     */
+    /** The follower's latest acknowledgement; null until it has done its early comparison, and while it repeats that. */
     MemberInstruction.@Nullable Ack latestAck() {
         return latestAck;
     }
@@ -137,10 +129,10 @@ public final class CutOverRequestSender implements AutoCloseable {
     }
 
     /**
-     * Returns the name of the process that must execute the request: the owner of the recipient's lease. An operator's request for a shared
-     * copy goes to member 0, and needs all members to be running.
+     * Returns the name of the process that must execute the request: the owner of the recipient's lease. If the operator addresses a copy
+     * with members, first makes the leader the recipient, and checks that all members are running.
      */
-    private String findRecipientProcess() throws RetryLaterException, InterruptedException {
+    private String resolveRecipient() throws RetryLaterException, InterruptedException {
         // The target has a slot assignment only if several members share the copy.
         SlotAssignment assignment = recipient.isOnly() ? SlotAssignment.read(mailbox.connection(), metadataKeys) : null;
         if (assignment != null) {
@@ -153,23 +145,26 @@ public final class CutOverRequestSender implements AutoCloseable {
             return requireLeaseOwner(recipient);
         }
         String owner = readLeaseOwner(recipient);
-        if (owner != null) {
-            return owner;
+        if (owner == null) {
+            throw noSyncRunning();
         }
-        // No process holds the lease. The rest of this method only chooses the error message.
+        return owner;
+    }
+
+    private SyncException noSyncRunning() throws RetryLaterException, InterruptedException {
         Optional<CutOverMark> mark = readCutOverMark();
         List<String> otherCopies = CopyRegistry.read(mailbox.connection()).otherNames(metadataKeys);
         String nameClause = metadataKeys.isNamed() ? " under the name '" + metadataKeys.name() + "'" : "";
         String problem = "No sync is copying to this target"
                 + (metadataKeys.isNamed() || otherCopies.isEmpty() ? nameClause : " without a --copy-name");
         if (mark.isPresent()) {
-            throw new SyncException(
+            return new SyncException(
                     problem + ": a cut-over already completed at " + mark.get().time());
         }
         if (!otherCopies.isEmpty()) {
-            throw new SyncException(problem + ". Specify --copy-name with one of: " + String.join(", ", otherCopies));
+            return new SyncException(problem + ". Specify --copy-name with one of: " + String.join(", ", otherCopies));
         }
-        throw new SyncException(problem + ". Start sync, leave it running, and retry the cut-over with the same --to"
+        return new SyncException(problem + ". Start sync, leave it running, and retry the cut-over with the same --to"
                 + (metadataKeys.isNamed() ? " and --copy-name" : "") + "."
                 + " If the source is permanently lost, run cut-over with --source-lost instead");
     }
@@ -188,7 +183,6 @@ public final class CutOverRequestSender implements AutoCloseable {
         return owner;
     }
 
-    /** Reads the record that a completed cut-over leaves in the target. */
     private Optional<CutOverMark> readCutOverMark() throws RetryLaterException, InterruptedException {
         return CutOverMark.latestOf(metadataKeys, CutOverMark.read(mailbox.connection()));
     }
@@ -251,6 +245,7 @@ public final class CutOverRequestSender implements AutoCloseable {
         return null;
     }
 
+    /** Returns the final status; null if the wait goes on. */
     private @Nullable CutOverStatus onStatus(CutOverStatus status, Duration age)
             throws RetryLaterException, InterruptedException {
         timeoutStartNanos = nanoClock.getAsLong();
@@ -271,12 +266,15 @@ public final class CutOverRequestSender implements AutoCloseable {
                     + " switch to the target yet.");
         }
         wasUnresponsive = isUnresponsive();
-        // A follower cannot complete the cut-over alone.
+        // Giving up is safe only for a follower, which cannot complete the cut-over alone.
         boolean givesUp = recipient.index() > 0 && request.isCancelled() && isUnresponsive();
         return givesUp ? status.withFailure(missingStatusMessage()) : null;
     }
 
-    /** After its timeout, an accepted request fails, a cancelled one is given up, and an unanswered one is cancelled. */
+    /**
+     * Returns a made-up final status if it is time to give up, and otherwise null. After its timeout, an accepted request fails, a
+     * cancelled one is given up, and an unanswered one is cancelled.
+     */
     private @Nullable CutOverStatus onNoStatus() throws RetryLaterException, InterruptedException {
         if (stage == Stage.ACCEPTED) {
             if (hasElapsed(MISSING_STATUS_TIMEOUT, timeoutStartNanos)) {
@@ -296,7 +294,8 @@ public final class CutOverRequestSender implements AutoCloseable {
         String owner = stage == Stage.SENT ? readLeaseOwner(recipient) : null;
         request = owner == null ? request : request.withRecipient(owner); // a restarted sync may have taken over
         request = request.withInstruction(instruction);
-        if (!mailbox.putRequest(request) && stage == Stage.SENT) {
+        boolean isBlockedByOther = !mailbox.putRequest(request);
+        if (isBlockedByOther && stage == Stage.SENT) {
             throw new SyncException(
                     "Another cut-over request is in progress. Wait for the other command to finish, or cancel it"
                             + " with Ctrl-C. If it has crashed, its request expires within 10 s");
@@ -322,9 +321,8 @@ public final class CutOverRequestSender implements AutoCloseable {
     }
 
     /**
-     * Corrects a result for the time since it was written. After a cut-over the source stays paused for {@code held()}, in which the
-     * application must switch. That time runs while the status is unread, as when this process was suspended. If no time is left, the
-     * result becomes a failure.
+     * Subtracts the age of a result from the time for which its pause is held. That time runs while the status is unread, as when this
+     * process was suspended. If none is left and the source is not closed, it may have accepted writes, so the result becomes a failure.
      */
     static CutOverStatus adjustForAge(CutOverStatus status, Duration age) {
         OrderedCutOver result = status.result();
@@ -341,7 +339,11 @@ public final class CutOverRequestSender implements AutoCloseable {
                     + " and follow its instructions");
         }
         CutOver adjusted = new CutOver(
-                reported.done(), reported.paused().plus(age), reported.held().minus(age), false, List.of());
+                reported.done(),
+                reported.paused().plus(age),
+                reported.held().minus(age),
+                /* sourceClosed= */ false,
+                List.of());
         return status.withResult(new OrderedCutOver(result.source(), adjusted, result.verification()));
     }
 

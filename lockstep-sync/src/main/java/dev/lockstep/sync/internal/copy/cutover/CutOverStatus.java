@@ -14,11 +14,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The progress and outcome of a cut-over. The process that executes a {@link CutOverRequest} stores this in the target for the requester.
- * It is always written in full, so a failover of the target loses nothing for long. Immutable.
- *
- * <p>The requester is usually the operator's command. If several processes share a copy, their leader also sends a request to each of the
- * others (followers), and reads their acknowledgements from this status.
+ * The progress and outcome of a cut-over. The process that executes a {@link CutOverRequest} stores this in the target for the requester:
+ * the operator's command or, for a follower, the leader. It is always written in full, so a failover of the target loses nothing for long.
  *
  * @param totalLines how many progress messages there have been
  * @param recentLines the most recent messages
@@ -83,7 +80,7 @@ record CutOverStatus(
         return recentLines.subList(Math.clamp(first - dropped, 0, to), to);
     }
 
-    /** The property names are a stored format. */
+    /** The property names are a stored format. A list becomes numbered properties, such as line.0 and line.1, or difference.0.finding.1. */
     Properties toProperties() {
         Properties fields = new Properties();
         put(fields, "id", requestId);
@@ -96,7 +93,6 @@ record CutOverStatus(
         if (result != null) {
             put(fields, "source", result.source());
             put(fields, "done", result.cutOver().done());
-            // How long the source's writes have been paused, and how much longer they stay paused.
             put(fields, "paused", result.cutOver().paused());
             put(fields, "held", result.cutOver().held());
             put(fields, "closed", result.cutOver().sourceClosed());

@@ -13,9 +13,9 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /** Detects from {@code INFO commandstats} whether another client has paused or unpaused a primary. Thread-safe. */
 final class ForeignPauseDetector {
-    /* A server has a single pause for all clients, so CLIENT UNPAUSE would also end a pause that another cut-over relies on. It is sent
-     * only if no pause was active when this object was created, and every CLIENT PAUSE since came from this process. Where that cannot be
-     * determined, as on Redis 6.2, the short pause is left to expire. */
+    /* A server has a single pause for all clients, so CLIENT UNPAUSE would also end a pause that another cut-over relies on. The caller
+     * therefore unpauses only if isOnlyPauser(): no pause was active when this object was created, and every CLIENT PAUSE since came
+     * from this process. Where that cannot be determined, the caller lets its short pause expire. */
 
     private static final String PAUSE = "client|pause";
     private static final String UNPAUSE = "client|unpause";
@@ -34,9 +34,11 @@ final class ForeignPauseDetector {
     static ForeignPauseDetector create(ServerAccess source, ServerConnection primary, int slot)
             throws RetryLaterException, InterruptedException {
         Map<String, Long> calls = callCounts(primary.callOrError(RespCommand.INFO_COMMANDSTATS));
+        // Redis 6.2 does not count subcommands.
         boolean countsPauses = calls.keySet().stream().anyMatch(name -> name.startsWith("client|"));
         long pauses = calls.getOrDefault(PAUSE, 0L);
-        return new ForeignPauseDetector(pauses, countsPauses && (pauses == 0 || acceptsWrites(source, primary, slot)));
+        boolean isUnpaused = countsPauses && (pauses == 0 || acceptsWrites(source, primary, slot));
+        return new ForeignPauseDetector(pauses, isUnpaused);
     }
 
     private static boolean acceptsWrites(ServerAccess source, ServerConnection primary, int slot)

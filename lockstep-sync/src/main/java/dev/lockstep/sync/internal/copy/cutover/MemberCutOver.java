@@ -15,17 +15,17 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The follower's side of a cut-over in a copy shared by several members. Confined to one thread.
+ * A follower's side of a cut-over. Confined to one thread.
  *
- * <p>It first runs an <em>early</em> comparison of its own slots while writes continue, and acknowledges sequence 0 to say that it is
- * ready. Then it follows the leader's {@link MemberInstruction}s: on COMPARE it catches up and compares the remaining keys, and on STOP it
- * stops copying. A copy failure or a failover invalidates the early comparison.
+ * <p>It runs the early comparison of its own slots, and tells the leader that it is ready. Then it follows the leader's
+ * {@link MemberInstruction}s: on COMPARE it catches up and compares the remaining keys, and on STOP it stops copying. If its early
+ * comparison becomes invalid, it withdraws its readiness and starts over.
  */
 final class MemberCutOver implements CutOverTask {
 
     private static final long POLL_MILLIS = 2;
 
-    /** Member 0, as this member sees it. Thread-safe. */
+    /** The leader, as this member sees it. Thread-safe. */
     interface Leader {
 
         MemberInstruction latestInstruction();
@@ -36,16 +36,10 @@ final class MemberCutOver implements CutOverTask {
 
     private final ControlledCopy copy;
     private final Clocks clocks;
-    /**
-     * Compares this member's slots. {@code converge()} rechecks the changed keys until few are left, and {@code refresh()} keeps their
-     * number small.
-     */
     private final CutOverComparison comparison;
     /** Used here only to wait for the target's replicas, and to check that the target has lost no data. */
     private final TargetHandOver handOver;
-    /** PAUSE if the leader blocks the source's writes with CLIENT PAUSE; otherwise the operator stops the writers. */
     private final WriteStopMode stopMode;
-
     private final Consumer<String> progress;
     private final Leader leader;
     private final Supplier<@Nullable VerifyResult> latestResult;
@@ -81,28 +75,26 @@ final class MemberCutOver implements CutOverTask {
         return result;
     }
 
-    /**
-     * Runs the early comparison, if one is possible. Returns true if this member is ready for instructions, and false if the comparison
-     * must begin again.
-     */
+    /** Runs the early comparison, if one is possible. Returns whether this member is ready; if not, the comparison must begin again. */
     private boolean prepare() throws InterruptedException {
         boolean isEarly = comparison.compareEarly();
         handOver.connect();
-        Step next = isEarly ? comparison.converge() : Step.PAUSE;
+        if (!isEarly) {
+            return true;
+        }
+        Step next = comparison.converge(); // rechecks the changed keys until few are left
         if (next == Step.REPORT_UNEQUAL) {
-            leader.acknowledge(new MemberInstruction.Ack(0, latestResult.get()));
+            leader.acknowledge(new MemberInstruction.Ack(MemberInstruction.READY_SEQUENCE, latestResult.get()));
             // Wait for the leader to cancel the request.
             Thread.sleep(Long.MAX_VALUE);
         }
         return next != Step.COMPARE_EARLY;
     }
 
-    /**
-     * Reports readiness, and executes the leader's instructions. Returns the cut-over's result; null if the comparison must begin again.
-     */
+    /** Reports readiness, and executes the leader's instructions. Returns the result; null if the comparison must begin again. */
     private @Nullable CutOver followInstructions() throws InterruptedException {
-        long ackedSequence = 0;
-        leader.acknowledge(new MemberInstruction.Ack(0, null));
+        long ackedSequence = MemberInstruction.READY_SEQUENCE;
+        leader.acknowledge(new MemberInstruction.Ack(ackedSequence, /* verification= */ null));
         long nextRefreshNanos = clocks.nowNanos();
         while (true) {
             MemberInstruction instruction = leader.latestInstruction();
@@ -120,32 +112,30 @@ final class MemberCutOver implements CutOverTask {
                 comparison.discard(invalidationReason);
                 return null;
             }
-            // Execute a new COMPARE. Otherwise recheck the changed keys periodically, as long as the source may still
-            // receive writes.
-            if (instruction.sequence() > ackedSequence && compare(instruction)) {
+            boolean isSourcePaused =
+                    stopMode == WriteStopMode.PAUSE && ackedSequence != MemberInstruction.READY_SEQUENCE;
+            if (instruction.sequence() > ackedSequence && compare(instruction)) { // a new COMPARE
                 ackedSequence = instruction.sequence();
                 leader.acknowledge(new MemberInstruction.Ack(ackedSequence, latestResult.get()));
-            } else if ((ackedSequence == 0 || stopMode != WriteStopMode.PAUSE)
-                    && clocks.nowNanos() - nextRefreshNanos >= 0) {
-                comparison.refresh();
+            } else if (!isSourcePaused && clocks.nowNanos() - nextRefreshNanos >= 0) {
+                comparison.refresh(); // compares the keys that have changed, so that few are left
                 nextRefreshNanos = clocks.nowNanos() + CutOverFollowers.REFRESH_INTERVAL.toNanos();
             }
             Thread.sleep(POLL_MILLIS);
         }
     }
 
-    /** Returns false if there is no verdict: a newer instruction has arrived, or the comparison was invalidated. */
+    /** Catches up and compares, which sets the latest result. Returns false after a newer instruction, or an invalid comparison. */
     private boolean compare(MemberInstruction instruction) throws InterruptedException {
         List<PrimaryPosition> positions = comparison.withLocalShardNames(instruction.positions());
-        // Called only to throw if a source primary was replaced.
-        CutOverDecision.afterPause(comparison.baseline(), positions);
+        CutOverDecision.requireSamePrimaries(comparison.baseline(), positions);
         comparison.requestCatchUp();
         if (!awaitCatchUp(instruction, positions)) {
             return false;
         }
         handOver.awaitReplicas();
         try {
-            comparison.compareRemaining();
+            comparison.compareRemaining(); // the leader judges the result, and watches for client writes
         } catch (SyncException e) {
             if (comparison.invalidationReason() == null) {
                 throw e;
@@ -154,7 +144,6 @@ final class MemberCutOver implements CutOverTask {
         if (comparison.invalidationReason() != null) {
             return false;
         }
-        // The leader judges equality and client writes.
         CutOverDecision.requireNoFailure(comparison.hadCopyFailure());
         comparison.publishResult();
         return true;
@@ -193,9 +182,7 @@ final class MemberCutOver implements CutOverTask {
         AddressMoveGuard.requireNeitherSideMoved(copy);
         copy.stopCopier();
         copy.throwIfFailed();
-        // Called only to throw if the copy had a failure, or has not caught up.
-        CutOverDecision.afterEndOfCopy(
-                stopMode, comparison.describeBacklog(positions), null, comparison.hadCopyFailure());
+        CutOverDecision.requireCompleteCopy(comparison.describeBacklog(positions), comparison.hadCopyFailure());
         handOver.requireNothingLost(comparison.shardNumbers(positions));
         // The leader will delete this member's lease, which must not count as a failure.
         copy.expectLeaseRemoval();

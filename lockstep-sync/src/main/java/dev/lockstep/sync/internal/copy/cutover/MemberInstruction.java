@@ -11,8 +11,7 @@ import java.util.Properties;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A cut-over step that the leader (member 0) tells the other members to perform. Members are the processes that share a copy, each with its
- * own slots. The instruction travels in their {@link CutOverRequest}. Immutable.
+ * A cut-over step that the leader tells its followers to perform. It travels in their {@link CutOverRequest}. Immutable.
  *
  * @param sequence increases with each instruction
  * @param positions the replication positions of the source's primaries, once writes have stopped
@@ -24,7 +23,8 @@ record MemberInstruction(
         List<PrimaryPosition> positions,
         @Nullable CutOver result) {
 
-    static final MemberInstruction INITIAL = new MemberInstruction(0, Kind.GET_READY, List.of(), null);
+    static final long READY_SEQUENCE = 0;
+    static final MemberInstruction INITIAL = new MemberInstruction(READY_SEQUENCE, Kind.GET_READY, List.of(), null);
 
     /** In their usual order. */
     enum Kind {
@@ -38,11 +38,7 @@ record MemberInstruction(
         DONE
     }
 
-    /**
-     * Confirms that a member has carried out an instruction.
-     *
-     * @param verification null if its comparison has no verdict yet
-     */
+    /** Confirms that a member has carried out an instruction. The verification is null if its comparison has no verdict yet. */
     record Ack(long sequence, @Nullable VerifyResult verification) {
 
         boolean mayBeEqual() {
@@ -50,6 +46,7 @@ record MemberInstruction(
         }
     }
 
+    /** The property names are a stored format. Of the result, only its two times travel to a follower. */
     void writeTo(Properties fields) {
         fields.setProperty("call", Long.toString(sequence));
         fields.setProperty("step", kind.name());
@@ -85,10 +82,10 @@ record MemberInstruction(
                 positions,
                 fields.containsKey("held")
                         ? new CutOver(
-                                true,
+                                /* done= */ true,
                                 Duration.parse(fields.getProperty("paused", "")),
                                 Duration.parse(fields.getProperty("held", "")),
-                                false,
+                                /* sourceClosed= */ false,
                                 List.of())
                         : null);
     }

@@ -67,10 +67,9 @@ final class QuietPeriodTracker {
     }
 
     State state() {
-        long requiredNanos = Math.max(
-                writeSamples < MIN_WRITE_SAMPLES ? SPARSE_WRITES_QUIET_NANOS : MIN_QUIET_NANOS,
-                Math.min(GAP_MULTIPLIER * longestGapNanos, longestGapNanos + MAX_GAP_MARGIN_NANOS));
-        requiredNanos = Math.max(requiredNanos, configuredMinNanos);
+        long minNanos = writeSamples < MIN_WRITE_SAMPLES ? SPARSE_WRITES_QUIET_NANOS : MIN_QUIET_NANOS;
+        long beyondGapsNanos = Math.min(GAP_MULTIPLIER * longestGapNanos, longestGapNanos + MAX_GAP_MARGIN_NANOS);
+        long requiredNanos = Math.max(configuredMinNanos, Math.max(minNanos, beyondGapsNanos));
         for (Cadence cadence : cadenceByCommand.values()) {
             requiredNanos = Math.max(requiredNanos, cadence.overdueAtNanos() - lastWriteNanos);
         }
@@ -124,10 +123,7 @@ final class QuietPeriodTracker {
         /** Calls within this time count as one run of a job. */
         private static final long BURST_WINDOW_NANOS = Duration.ofMillis(500).toNanos();
 
-        /**
-         * Jobs with a longer period are not waited for: that would keep the application down too long, and they have most likely stopped
-         * with it.
-         */
+        /** Waiting for a rarer job would keep the application down too long, and the job has most likely stopped with it. */
         private static final long MAX_PERIOD_NANOS = Duration.ofSeconds(11).toNanos();
 
         private final Deque<Long> intervalsNanos = new ArrayDeque<>();
@@ -147,7 +143,7 @@ final class QuietPeriodTracker {
             }
         }
 
-        /** When the next run is clearly overdue; the time of the last run if the calls are not periodic. */
+        /** When the next run is half a period overdue; the time of the last run if the intervals differ by more than a quarter. */
         long overdueAtNanos() {
             if (intervalsNanos.isEmpty()) {
                 return lastRunNanos;

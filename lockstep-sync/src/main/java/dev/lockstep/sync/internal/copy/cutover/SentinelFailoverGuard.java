@@ -16,7 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
-/** Aborts a cut-over if a Sentinel failover of the source is in progress. Confined to one thread. */
+/** Aborts a cut-over if a Sentinel failover of the source is in progress. Does nothing without sentinels. Confined to one thread. */
 final class SentinelFailoverGuard implements AutoCloseable {
     /* Sentinels promote the replica first, and demote the former primary up to ten seconds later. Both accept writes meanwhile, but a
      * cut-over pauses or monitors only one. That node shows no sign of the failover, so the sentinels and the other nodes are queried. */
@@ -29,15 +29,15 @@ final class SentinelFailoverGuard implements AutoCloseable {
         this.source = source;
     }
 
-    /** Connects now, so that the pause need not wait for it. A server that is down neither votes nor takes writes. */
+    /** Connects in advance, so that the pause need not wait for it. Skips servers that are down, which neither vote nor take writes. */
     void connect() throws InterruptedException {
         List<ServerConnection> connections = allConnections();
-        if (source.deployment().mode() != Deployment.Mode.SENTINEL
-                || (!connections.isEmpty() && connections.stream().noneMatch(ServerConnection::isLost))) {
+        boolean isConnected = !connections.isEmpty() && connections.stream().noneMatch(ServerConnection::isLost);
+        if (source.deployment().mode() != Deployment.Mode.SENTINEL || isConnected) {
             return;
         }
         close();
-        sentinels.connect(source, (sentinel, error) -> {});
+        sentinels.connect(source, /* onFailure= */ (_, _) -> {});
         for (Node node :
                 source.shards().getFirst().nodes().filter(Node::reachable).toList()) {
             try {
@@ -67,8 +67,7 @@ final class SentinelFailoverGuard implements AutoCloseable {
         for (Map.Entry<ServerConnection, CompletableFuture<Reply>> entry : pendingReplies.entrySet()) {
             ServerConnection server = entry.getKey();
             try {
-                // The command argument only labels errors. A data node replies with its role, and a sentinel with
-                // flags.
+                // A data node replies with its role, and a sentinel with flags. The command only labels errors.
                 Reply reply = server.awaitOrError(entry.getValue(), RespCommand.INFO_REPLICATION);
                 if ("master".equals(reply.info().field("role"))) {
                     primaries.add(server.node());
@@ -76,7 +75,7 @@ final class SentinelFailoverGuard implements AutoCloseable {
                     throw failoverInProgress("sentinel " + server.node() + " is replacing the primary");
                 }
             } catch (RetryLaterException e) {
-                server.close();
+                server.close(); // it counts as down, and the next call connects again
             }
         }
         if (primaries.size() > 1) {

@@ -25,7 +25,8 @@ final class SourceClosure implements AutoCloseable {
         this.progress = progress;
     }
 
-    void begin() throws InterruptedException {
+    /** Makes all servers of the source answer writes with NOREPLICAS. {@link #close} undoes that, unless {@link #commit} was called. */
+    void rejectWrites() throws InterruptedException {
         if (isEnabled) {
             try {
                 block.impose();
@@ -43,10 +44,10 @@ final class SourceClosure implements AutoCloseable {
         List<NodeAddress> openAfterRestart = isEnabled ? block.persist() : List.of();
         isCommitted = true;
         return new CutOver(
-                true,
+                /* done= */ true,
                 paused,
                 held,
-                isEnabled,
+                /* sourceClosed= */ isEnabled,
                 openAfterRestart.stream().map(String::valueOf).toList());
     }
 

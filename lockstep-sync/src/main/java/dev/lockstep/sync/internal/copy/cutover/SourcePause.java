@@ -26,9 +26,12 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Pauses writes at all primaries of a source during a cut-over, so that the target can catch up completely. Call {@code connect} and then
- * {@code begin}. A background thread renews the pause until {@code close} ends it, or {@code hold} extends it a last time. All methods must
- * be called by one thread.
+ * Pauses writes at all primaries of a source during a cut-over, so that the target can catch up completely. In mode STOPPED it pauses
+ * nothing, and only checks that the primaries stay the same.
+ *
+ * <p>Call {@code connect} and then {@code begin}. A background thread renews and verifies the pause until {@code close} ends it, or
+ * {@code hold} extends it a last time. All methods must be called by one thread. It shares the connections with the background thread under
+ * this object's monitor.
  */
 final class SourcePause implements AutoCloseable {
     /* CLIENT PAUSE WRITE blocks writing clients, so every acknowledged write is at or below the offset read afterwards. The pause is short
@@ -68,19 +71,15 @@ final class SourcePause implements AutoCloseable {
     private static final class PausedPrimary {
         final Shard shard;
         final ServerConnection connection;
-        /**
-         * Detects from the command statistics whether another client has also sent CLIENT PAUSE, whose pause a CLIENT UNPAUSE would end
-         * too. Null if CLIENT PAUSE is not used.
-         */
+        /** Knows whether another client has paused the primary too. Null if CLIENT PAUSE is not used. */
         final @Nullable ForeignPauseDetector foreignPauses;
 
-        /**
-         * Sends a harmless write that must block, since a proxy may accept CLIENT PAUSE without pausing. Null if CLIENT PAUSE is not used.
-         */
+        /** For a harmless write that must block, since a proxy may accept CLIENT PAUSE without pausing. Null if that is not used. */
         @Nullable
         ServerConnection writeProbe;
 
         CompletableFuture<Reply> probeReply = new CompletableFuture<>();
+        /** When the last confirmed CLIENT PAUSE was sent; 0 before the first. */
         long lastRenewalNanos;
         /** The count of CLIENT UNPAUSE when the pause began; -1 before that. */
         long unpauseCount = -1;
@@ -139,10 +138,7 @@ final class SourcePause implements AutoCloseable {
     private PauseState state = PauseState.NOT_SENT;
     private volatile @Nullable String brokenReason;
 
-    /**
-     * @param usesClientPause false if the user has stopped the writes; it then only watches that the primaries stay the same
-     * @param progress receives a line for the user if a pause has to run out by itself
-     */
+    /** @param progress receives a line for the user if a pause has to run out by itself */
     SourcePause(ServerAccess source, boolean usesClientPause, LongSupplier nanoClock, Consumer<String> progress) {
         this.progress = progress;
         this.usesClientPause = usesClientPause;
@@ -200,7 +196,7 @@ final class SourcePause implements AutoCloseable {
                 pauseAll(PAUSE_MILLIS);
                 primaries.forEach(PausedPrimary::sendProbeWrite);
                 renewer.start();
-                positionsAtStart.addAll(readPositions());
+                positionsAtStart.addAll(verifyAndReadPositions());
             }
         } catch (RetryLaterException e) {
             throw pauseFailed(e);
@@ -208,7 +204,10 @@ final class SourcePause implements AutoCloseable {
         return List.copyOf(positionsAtStart);
     }
 
-    /** A shard without slots is not paused, and Valkey completes an atomic migration to it although the exporter is. */
+    /**
+     * A shard without slots is not paused. Valkey completes an atomic slot migration to it even while the exporting shard is paused, and
+     * the new owner would then accept writes.
+     */
     private void requireNoImportByNewShard() throws RetryLaterException, InterruptedException {
         try (SourceNodes nodes = new SourceNodes(source, ServerAccess.PROBE_CLIENT_NAME, TIMEOUT)) {
             for (Shard shard : source.shards()) {
@@ -285,7 +284,7 @@ final class SourcePause implements AutoCloseable {
         }
     }
 
-    private List<PrimaryPosition> readPositions() throws RetryLaterException, InterruptedException {
+    private List<PrimaryPosition> verifyAndReadPositions() throws RetryLaterException, InterruptedException {
         List<Sent> infos = sendAll(RespCommand.INFO);
         if (usesClientPause) {
             requirePaused();
@@ -322,7 +321,7 @@ final class SourcePause implements AutoCloseable {
         try {
             while (true) {
                 Thread.sleep(RENEW_MILLIS);
-                renewAndCheck(PAUSE_MILLIS);
+                renewOnce(PAUSE_MILLIS);
             }
         } catch (RetryLaterException | RuntimeException e) {
             brokenReason = String.valueOf(e.getMessage());
@@ -331,10 +330,11 @@ final class SourcePause implements AutoCloseable {
         }
     }
 
-    private synchronized List<PrimaryPosition> renewAndCheck(long millis)
+    /** Renews the pause, and throws unless it has held at the same primaries as at its start. */
+    private synchronized List<PrimaryPosition> renewOnce(long millis)
             throws RetryLaterException, InterruptedException {
         pauseAll(millis);
-        List<PrimaryPosition> positions = readPositions();
+        List<PrimaryPosition> positions = verifyAndReadPositions();
         for (int i = 0; i < primaries.size(); i++) {
             if (!positions.get(i).replicationId().equals(positionsAtStart.get(i).replicationId())) {
                 throw new RetryLaterException(
@@ -378,7 +378,7 @@ final class SourcePause implements AutoCloseable {
     private List<PrimaryPosition> renewOrAbort(long millis) throws InterruptedException {
         throwIfBroken();
         try {
-            return renewAndCheck(millis);
+            return renewOnce(millis);
         } catch (RetryLaterException e) {
             brokenReason = e.getMessage();
             throw pauseBroken(String.valueOf(e.getMessage()));
@@ -389,7 +389,7 @@ final class SourcePause implements AutoCloseable {
      * Stops the renewals, and extends and verifies the pause a last time, so that the application can switch. The pause then expires by
      * itself after {@code duration}, but no sooner than after {@code PAUSE_MILLIS}. With a duration of zero, {@link #close} ends it.
      *
-     * @return how long the pause will last
+     * @return how much longer the pause lasts; zero if {@link #close} ends it, or there is none
      */
     Duration hold(Duration duration) throws InterruptedException {
         long millis = Math.max(PAUSE_MILLIS, duration.toMillis()); // a server does not shorten a pause
@@ -420,7 +420,7 @@ final class SourcePause implements AutoCloseable {
             interrupted = true;
         }
         if (state == PauseState.SENT) {
-            interrupted |= unpause();
+            interrupted |= unpauseAll();
         }
         primaries.forEach(PausedPrimary::close);
         if (interrupted) {
@@ -428,17 +428,14 @@ final class SourcePause implements AutoCloseable {
         }
     }
 
-    /**
-     * Unpauses each primary that no other client has paused, and reports the remaining primaries. Returns whether the thread was
-     * interrupted meanwhile.
-     */
-    private boolean unpause() {
+    /** Unpauses each primary that no other client has paused, and reports the others. Returns whether the thread was interrupted. */
+    private boolean unpauseAll() {
         boolean interrupted = false;
         List<String> stillPaused = new ArrayList<>();
         for (Sent counters : sendAll(RespCommand.INFO_COMMANDSTATS)) {
             String node = counters.paused.connection.node().toString();
             try {
-                if (!unpause(counters.paused, counters.reply)) {
+                if (!unpauseWithRetry(counters.paused, counters.reply)) {
                     stillPaused.add(node);
                 }
             } catch (InterruptedException e) {
@@ -454,8 +451,9 @@ final class SourcePause implements AutoCloseable {
         return interrupted;
     }
 
-    /** Returns false if the pause goes on. */
-    private boolean unpause(PausedPrimary paused, CompletableFuture<Reply> counters) throws InterruptedException {
+    /** Tries a new connection if the old one is lost. Returns false if the pause goes on. */
+    private boolean unpauseWithRetry(PausedPrimary paused, CompletableFuture<Reply> counters)
+            throws InterruptedException {
         try {
             return unpause(paused, paused.connection, counters);
         } catch (RetryLaterException lost) {

@@ -95,7 +95,7 @@ final class SourceWriteMonitor implements AutoCloseable {
     /** Takes the baseline sample, and starts the thread. */
     void start() throws RetryLaterException, InterruptedException {
         sample();
-        // reset, since every primary counts as written in the first sample
+        // Start afresh: with nothing to compare it to, the first sample has counted as a write at every primary.
         quietTracker = new QuietPeriodTracker(nanoClock.getAsLong(), minQuietPeriod);
         activity = new Activity(quietTracker.state(), activity.positions(), null, null);
         thread.start();
@@ -105,6 +105,7 @@ final class SourceWriteMonitor implements AutoCloseable {
         return activity;
     }
 
+    /** Takes a sample. A failure is not thrown, but becomes the error of the activity. */
     Activity sampleNow() throws InterruptedException {
         lock.lockInterruptibly();
         try {
@@ -163,14 +164,13 @@ final class SourceWriteMonitor implements AutoCloseable {
             // Record the write even if another primary has failed, since the next sample will not show it again.
             if (writtenPrimary != null) {
                 writeCommands.addAll(calledCommands);
-                // Polling commands, such as a pop, recur even when they change nothing, so they do not count as
-                // periodic jobs.
+                // Idle consumers keep calling commands such as LPOP, so those do not count as periodic jobs.
                 calledCommands.removeIf(WriteDetector::isConsumingCommand);
                 quietTracker.onWriteSample(nanoClock.getAsLong(), calledCommands);
                 activity = new Activity(quietTracker.state(), activity.positions(), writtenPrimary, activity.error());
             }
         }
-        quietTracker.onQuietSample(requestNanos);
+        quietTracker.onQuietSample(requestNanos); // confirms nothing if this sample has shown a write
         activity = new Activity(quietTracker.state(), positions, activity.writtenPrimary(), null);
     }
 
@@ -183,7 +183,7 @@ final class SourceWriteMonitor implements AutoCloseable {
         detectorsByNode.put(primary.node(), WriteDetector.from(replies, primary));
         replicationIds.put(primary.node(), replicationId);
         // No earlier sample is comparable, so assume a write by unknown commands.
-        return new WriteDetector.Verdict(true, Set.of());
+        return new WriteDetector.Verdict(/* written= */ true, Set.of());
     }
 
     private ServerConnection connectionTo(NodeAddress node) throws RetryLaterException, InterruptedException {
@@ -196,7 +196,7 @@ final class SourceWriteMonitor implements AutoCloseable {
     }
 
     /** Returns the write commands seen since the last call, and the CLIENT LIST of each primary that allows it. */
-    WriterReport collectWriters() throws InterruptedException {
+    WriterReport takeWriterReport() throws InterruptedException {
         lock.lockInterruptibly();
         try {
             List<ServerConnection> primaries = List.copyOf(connections.values());

@@ -29,7 +29,10 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The last step of a cut-over: turns the target into an independent deployment by deleting the metadata keys that the copy has stored
- * there. It leaves a cut-over mark, an entry that keeps a restarted copy from overwriting the target. Confined to one thread at a time.
+ * there. It leaves a cut-over mark, which keeps a restarted copy from overwriting the target. Confined to one thread at a time.
+ *
+ * <p>{@link #removeRecords} is the decisive step. The other keys go in {@link #removeRemainingMetadata} or, after the pause, in
+ * {@link #close}. A follower uses only the waits and checks.
  */
 public final class TargetHandOver implements AutoCloseable {
     /* The shards' progress records are deleted first, on the replicas too. Without them the other metadata is meaningless, and a restarted
@@ -61,11 +64,12 @@ public final class TargetHandOver implements AutoCloseable {
     private @Nullable CutOverMark mark;
 
     private @Nullable TargetNodes connections;
+    /** The records as they were before the first attempt to delete them. The mark is written with their replication IDs. */
     private List<ShardRecord> sourceShards = List.of();
+
     private Deletion deletion = Deletion.NOT_BEGUN;
     private boolean markRemovalFailed;
 
-    /** @param sourceForMark the source that the mark names */
     public TargetHandOver(
             LeaseKeeper leaseKeeper,
             TargetAccess targetAccess,
@@ -82,15 +86,14 @@ public final class TargetHandOver implements AutoCloseable {
         this.clocks = clocks;
     }
 
-    @FunctionalInterface
-    private interface Step {
+    private interface TargetAction {
         void run(TargetNodes primaries) throws RetryLaterException, InterruptedException;
     }
 
     /** Connects to the target in advance, so that connecting does not lengthen the pause of the source's writes. */
     void connect() throws InterruptedException {
         try {
-            withRetries(1, _ -> {});
+            withRetries(/* attempts= */ 1, _ -> {});
         } catch (RetryLaterException e) {
             // The next step connects again, and reports a lasting failure.
         }
@@ -99,7 +102,9 @@ public final class TargetHandOver implements AutoCloseable {
     /** Waits for the target's replicas, so that a failover from now on loses nothing. */
     void awaitReplicas() throws InterruptedException {
         try {
-            withRetries(1, primaries -> ReplicaWait.create(primaries).await());
+            withRetries(
+                    /* attempts= */ 1,
+                    primaries -> ReplicaWait.create(primaries).await());
         } catch (RetryLaterException e) {
             throw new SyncException(
                     "The cut-over was aborted, because the target could still lose the latest writes in a failover: "
@@ -118,18 +123,17 @@ public final class TargetHandOver implements AutoCloseable {
     void removeRecords(List<Integer> shardNumbers, Proof proof, Runnable checkPause) throws InterruptedException {
         try {
             withRetries(MAX_ATTEMPTS, primaries -> {
-                // Fencing kills earlier connections, so that none of their delayed writes can still execute.
-                targetAccess.fence().fenceClosedWriters(primaries); // a late write would overwrite the application's
+                // A delayed write on one of the copy's closed connections could overwrite the application's.
+                targetAccess.fence().fenceClosedWriters(primaries);
                 checkPause.run();
                 ReplicaWait replicaWait = ReplicaWait.create(primaries);
                 if (deletion == Deletion.NOT_BEGUN) {
                     sourceShards = checkRecords(shardNumbers, primaries);
-                } else if (!isStillEqual(proof)) { // the records, which would show a flush of the target, may be gone
+                } else if (!isStillEqual(proof)) { // a retry cannot rely on the records, so it compares all keys
                     throw targetLostData();
                 }
                 deletion = Deletion.RECORDS_MAY_BE_GONE;
-                // The next call also deletes the slot assignment of a shared copy. This process must be allowed to go
-                // on without it.
+                // deleteRecords() also deletes the slot assignment, whose loss would otherwise stop this member.
                 lease.membership().setOutlivesAssignment(true);
                 deleteRecords(primaries.recordsConnection());
                 // Fence the other processes too: one that considers the cut-over failed must not resume writing.
@@ -215,10 +219,7 @@ public final class TargetHandOver implements AutoCloseable {
         }
     }
 
-    /**
-     * Deletes the metadata keys that {@code removeRecords} has left. The copy's temporary keys need no clean-up, since they exist only
-     * within a transaction.
-     */
+    /** Deletes the metadata keys that {@link #removeRecords} has left. Temporary keys exist only within a transaction, so none are left. */
     void removeRemainingMetadata() throws InterruptedException {
         try {
             unlinkMetadataKeys();
@@ -235,10 +236,10 @@ public final class TargetHandOver implements AutoCloseable {
         });
     }
 
-    private void withRetries(int attempts, Step step) throws RetryLaterException, InterruptedException {
+    private void withRetries(int attempts, TargetAction action) throws RetryLaterException, InterruptedException {
         for (int attempt = 1; ; attempt++) {
             try {
-                step.run(primaries());
+                action.run(primaries());
                 return;
             } catch (RetryLaterException e) {
                 disconnect();
@@ -277,9 +278,10 @@ public final class TargetHandOver implements AutoCloseable {
                 throw targetLostData();
             }
             try {
-                // check() returns the record unchanged only if its canaries are up to date.
-                if (!new Canaries(primaries, record).check().equals(record)) {
-                    throw targetLostData(); // a server has lost its latest writes
+                // A copy of the record is stored beside each canary, and falls back with that server's data.
+                ShardRecord earliestCopy = new Canaries(primaries, record).check();
+                if (!earliestCopy.equals(record)) {
+                    throw targetLostData();
                 }
             } catch (DivergenceException e) {
                 throw targetLostData();

@@ -51,7 +51,7 @@ record WriterReport(List<String> commands, List<String> clients) {
         List<String> clientLabels = clients.stream()
                 .map(ClientLine::fields)
                 .filter(client -> !WriteDetector.isConsumingCommand(client.getOrDefault("cmd", "")))
-                .filter(client -> mayWrite(client, List.of(), Duration.ofDays(1)))
+                .filter(client -> mayWrite(client, /* suspectCommands= */ List.of(), /* window= */ Duration.ofDays(1)))
                 .map(WriterReport::describeClient)
                 .toList();
         return formatList(
@@ -61,8 +61,8 @@ record WriterReport(List<String> commands, List<String> clients) {
     }
 
     /**
-     * Whether a client was active within the window, and its last command may have written. An empty list of commands stands for all known
-     * writes.
+     * Whether a client, given by its fields in CLIENT LIST, was active within the window, and its last command may have written. A client
+     * that is blocked, as in BLPOP, is not writing. An empty list of commands stands for all known writes.
      */
     private static boolean mayWrite(Map<String, String> client, List<String> suspectCommands, Duration window) {
         String idleSeconds = client.getOrDefault("idle", "");

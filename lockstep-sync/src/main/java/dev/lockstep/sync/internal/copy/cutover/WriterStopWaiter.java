@@ -61,7 +61,8 @@ final class WriterStopWaiter {
     }
 
     /**
-     * Waits, without a time limit, until the writers seem to have stopped. Only {@link #confirmQuiet} makes that certain.
+     * Observes the source for a few seconds, prompts the operator, and waits without a time limit until the writers seem to have stopped.
+     * The caller must still call {@link #confirmQuiet} before it ends the copy.
      *
      * @param warning shown just before the prompt
      * @param withHeadStart whether to return {@link #HEAD_START} before the quiet period is complete
@@ -119,7 +120,7 @@ final class WriterStopWaiter {
                     "Cannot check whether clients still write to the source: " + activity.error() + ". Retrying ...");
         } else if (quiet.writeSamples() > reportedWriteSamples) {
             reportedWriteSamples = quiet.writeSamples();
-            progress.accept(writeMonitor.collectWriters().describe(sinceLastReport, recentKeys.drain()));
+            progress.accept(writeMonitor.takeWriterReport().describe(sinceLastReport, recentKeys.drain()));
         } else {
             progress.accept(quiet.describe() + " Waiting until there have been "
                     + QuietPeriodTracker.formatSeconds(quiet.required()) + " without writes.");
@@ -138,16 +139,17 @@ final class WriterStopWaiter {
             if (!activity.isQuietSince(baseline)) {
                 return false;
             }
-            long remainingNanos = activity.quiet().required().toNanos()
-                    - (clocks.nowNanos() - activity.quiet().lastWriteNanos());
             if (activity.quiet().remaining().compareTo(Duration.ZERO) <= 0) {
                 return true;
             }
+            // Sleep until the period is over by the clock. Only a sample taken after that can confirm it.
+            long remainingNanos = activity.quiet().required().toNanos()
+                    - (clocks.nowNanos() - activity.quiet().lastWriteNanos());
             Thread.sleep(Math.min(MAX_SLEEP_MILLIS, Math.max(0, remainingNanos / 1_000_000) + 1));
         }
     }
 
-    /** The last few keys that the copy has seen change. */
+    /** The last three keys that the copy has seen change, which help the operator to recognize a writer. */
     private static final class RecentKeys implements KeyChangeNotifier.Listener {
         private final Queue<byte[]> queue = new ArrayBlockingQueue<>(3);
 
