@@ -21,9 +21,7 @@ public final class CheckRetrier {
     static final Predicate<RetryLaterException> WHILE_LOADING_OR_BUSY =
             cause -> cause.code() == ErrorCode.LOADING || cause.code() == ErrorCode.BUSY;
 
-    /**
-     * Retries every failure except authentication errors, as a running copy does for its source, for example while a shard has no primary.
-     */
+    /** As a running copy retries its source, for example while a shard has no primary. */
     static final Predicate<RetryLaterException> UNLESS_AUTH_FAILED =
             cause -> cause.code() != ErrorCode.NOAUTH && cause.code() != ErrorCode.WRONGPASS;
 
@@ -51,11 +49,7 @@ public final class CheckRetrier {
         }
     }
 
-    /**
-     * As {@link ServerAccess#open}, but it waits for a server that runs a long script.
-     *
-     * @param side "source" or "target"
-     */
+    /** Opens the "source" or the "target". Waits for a server that runs a long script, and says so if the address is a proxy's. */
     public static ServerAccess open(Deployment deployment, NetworkThreads threads, String side)
             throws InterruptedException {
         CheckRetrier retrier = new CheckRetrier();

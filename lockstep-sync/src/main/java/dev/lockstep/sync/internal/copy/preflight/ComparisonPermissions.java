@@ -20,16 +20,11 @@ final class ComparisonPermissions {
     private static final String GRANT_ADVICE =
             "Grant the missing permissions with ACL SETUSER. For a full list, see user 'mover' in docs/reference/permissions.md";
 
-    /**
-     * Queries whether the server has PEXPIRETIME (element 0 of the reply) and FUNCTION (element 1). The comparison uses them only if so.
-     */
+    /** The comparison uses PEXPIRETIME (element 0 of the reply) and FUNCTION (element 1) only if the server has them. */
     private static final RespCommand OPTIONAL_COMMANDS_INFO =
             RespCommand.of("COMMAND", "INFO", "PEXPIRETIME", "FUNCTION");
 
-    /**
-     * The commands that read each data type. A refusal is only a warning, since the comparison needs a command only if some key has its
-     * type.
-     */
+    /** A refusal of one of these is only a warning, since the comparison needs it only if some key has its data type. */
     private static final List<RespCommand> READ_COMMANDS_BY_TYPE = Stream.of(
                     "GETRANGE k 0 1",
                     "LLEN k",
@@ -51,11 +46,7 @@ final class ComparisonPermissions {
 
     private ComparisonPermissions() {}
 
-    /**
-     * Returns the findings of the first primary that has a problem, or a single OK finding.
-     *
-     * @param side "source" or "target"
-     */
+    /** Checks the "source" or the "target". Returns the findings of the first primary that has a problem, or a single OK. */
     static List<Finding> check(String side, ServerAccess access) throws RetryLaterException, InterruptedException {
         for (NodeAddress node : access.primaries()) {
             try (ServerConnection probe = access.probe(node)) {
@@ -94,10 +85,7 @@ final class ComparisonPermissions {
         return requiredCommands;
     }
 
-    /**
-     * Turns the probe's result into findings. A command is denied (by the ACL), absent (from the server) or unknown (it could not be
-     * probed).
-     */
+    /** A command is denied (by the ACL), absent (from the server) or unknown (it could not be probed). */
     private static List<Finding> evaluate(
             String server, ServerFacts.Permissions permissions, List<RespCommand> requiredCommands) {
         List<String> refused = new ArrayList<>(permissions.denied());
@@ -115,14 +103,12 @@ final class ComparisonPermissions {
         }
         boolean fails = requiredCommands.stream()
                 .anyMatch(command -> refused.contains(command.name().toLowerCase(Locale.ROOT)));
-        // The last argument flags the warning as "could not be checked": it is not known whether any key needs these
-        // commands.
         return List.of(new Finding(
                 fails ? Weight.FAILS : Weight.WARNING,
                 "A cut-over compares source and target, but the user is not allowed to run "
                         + String.join(", ", refused) + " on " + server
                         + (fails ? "" : ". The cut-over will fail if one of these commands is needed to read a key"),
                 GRANT_ADVICE,
-                !fails));
+                /* unchecked= */ !fails)); // it is not known whether any key needs these commands
     }
 }

@@ -14,12 +14,13 @@ import org.jspecify.annotations.Nullable;
  * The decision whether a source is copied by PSYNC, as a replica would copy it, or key by key with DUMP and RESTORE.
  *
  * @param refusal why the source cannot be copied by PSYNC; empty if it can, or if that is not known
- * @param lacksReplicationId whether that is the reason, so that no permission or command name helps
+ * @param lacksReplicationId whether the source hides its replication ID, so that no permission or command name would help
  */
 public record CopyMethod(Kind kind, String refusal, boolean lacksReplicationId) {
 
-    /* Only a permanent refusal, or the user's choice, leads to a key-by-key copy, which has weaker guarantees. A copy that has started by
-     * PSYNC never switches to it: its user relies on the order of writes, and can grant a lost permission again. */
+    /* Only a permanent refusal, or the user's choice, leads to a key-by-key copy, which has weaker guarantees. A copy that has started
+     * by PSYNC never switches: its user relies on the order of writes, and can grant a lost permission again. All kinds but PSYNC,
+     * KEYWISE and KEYWISE_CHOSEN prevent the copy. */
 
     enum Kind {
         PSYNC,
@@ -43,7 +44,7 @@ public record CopyMethod(Kind kind, String refusal, boolean lacksReplicationId) 
                     + " consistent only after writes stop";
 
     private CopyMethod(Kind kind, String refusal) {
-        this(kind, refusal, false);
+        this(kind, refusal, /* lacksReplicationId= */ false);
     }
 
     /**
@@ -60,6 +61,7 @@ public record CopyMethod(Kind kind, String refusal, boolean lacksReplicationId) 
             return new CopyMethod(startedByPsync ? Kind.KEYWISE_CHOSEN_TOO_LATE : Kind.KEYWISE_CHOSEN, "");
         }
         Kind kindIfRefused = kindIfRefused(requested, isPsyncRenamed, startedByPsync);
+        // If the probe has no answer, a key-by-key copy of an earlier run goes on, and any other tries PSYNC.
         boolean continuesKeywise = !records.isEmpty() && kindIfRefused == Kind.KEYWISE;
         return switch (support.verdict()) {
             case SUPPORTED -> new CopyMethod(Kind.PSYNC, "");
@@ -68,7 +70,7 @@ public record CopyMethod(Kind kind, String refusal, boolean lacksReplicationId) 
                         ? new CopyMethod(Kind.KEYWISE, REFUSED_IN_EARLIER_RUN)
                         : new CopyMethod(Kind.PSYNC, "");
             case REFUSED -> new CopyMethod(kindIfRefused, support.reason());
-            case NO_REPLICATION_ID -> new CopyMethod(kindIfRefused, support.reason(), true);
+            case NO_REPLICATION_ID -> new CopyMethod(kindIfRefused, support.reason(), /* lacksReplicationId= */ true);
         };
     }
 

@@ -26,10 +26,7 @@ import org.jspecify.annotations.Nullable;
 /** Finds permanent causes for which a cut-over would fail. The checks pause no client, and change nothing. Thread-safe. */
 public final class CutOverChecks {
 
-    /**
-     * The probe sends CLIENT PAUSE with an invalid timeout. This error proves that the command and its WRITE option are allowed, without
-     * pausing anything.
-     */
+    /** The error for an invalid timeout. It proves that CLIENT PAUSE WRITE is allowed, without pausing anything. */
     private static final Pattern BAD_TIMEOUT = Pattern.compile("(?i)timeout is not an integer");
 
     private static final String NO_PAUSE_ADVICE =
@@ -60,7 +57,7 @@ public final class CutOverChecks {
     }
 
     /**
-     * Checks that the source's writes can be paused, or can be shown to have stopped.
+     * Checks that some key is selected, that the source's writes can be paused or shown to have stopped, and that it can be closed.
      *
      * @param pauses whether the cut-over pauses writes; if not, the user stops them
      * @param leavesSourceOpen whether the user accepts that the source takes writes again
@@ -69,7 +66,7 @@ public final class CutOverChecks {
      */
     public void requirePossible(boolean pauses, boolean leavesSourceOpen) throws InterruptedException {
         try {
-            PreflightRun.throwIfBlocking(SelectionCheck.requireMatch(source, options));
+            PreflightRun.throwIfBlocking(SelectionCheck.checkAnyKeyMatches(source, options));
             PreflightRun.throwIfBlocking(pauses ? checkPause() : checkWriteCounters());
             PreflightRun.throwIfBlocking(checkClosing(leavesSourceOpen));
         } catch (RetryLaterException e) {
@@ -77,10 +74,7 @@ public final class CutOverChecks {
         }
     }
 
-    /**
-     * Checks that the users of these two deployments may run the commands that compare source and target. Throws as {@code requirePossible}
-     * does.
-     */
+    /** As {@link #requirePossible}, for whether the users of these two logins may run the commands that compare source and target. */
     public void requireComparisonPermissions(Deployment atSource, Deployment atTarget) throws InterruptedException {
         try {
             PreflightRun.throwIfBlocking(checkComparison(source.withLoginOf(atSource), target.withLoginOf(atTarget)));
@@ -103,12 +97,10 @@ public final class CutOverChecks {
                 cause);
     }
 
-    /**
-     * Runs all checks for a copy that is planned to end with a cut-over. Assumes that the comparison uses the same credentials as the copy.
-     */
+    /** Runs all checks for a copy that is planned to end with a cut-over. Assumes that the comparison logs in as the copy does. */
     List<Finding> checkAll() throws RetryLaterException, InterruptedException {
         List<Finding> findings = new ArrayList<>(options.writesStopped ? checkWriteCounters() : checkPause());
-        findings.addAll(SelectionCheck.requireMatch(source, options));
+        findings.addAll(SelectionCheck.checkAnyKeyMatches(source, options));
         findings.addAll(checkClosing(options.leavesSourceOpen));
         findings.addAll(checkComparison(source, target));
         String trackingRefusal = ChangeDetection.trackingRefusal(target, target.primaries());
@@ -125,17 +117,15 @@ public final class CutOverChecks {
     /** For a copy without a planned cut-over: describes how one would work. The finding never blocks the copy. */
     Finding predictCutOver() throws RetryLaterException, InterruptedException {
         String refusal = pauseRefusal();
-        // Check the method that a cut-over would use: a pause if the source allows it, otherwise the write counters.
-        // If that passes, look for a blocking finding (an obstacle) in the comparison's permissions.
+        // A cut-over would pause the source if it can, and otherwise watch its write counters.
         Finding finding =
                 refusal == null ? checkSentinels() : checkWriteCounters().getFirst();
-        if (finding.weight() != Weight.FAILS) {
-            finding = new Preflight(checkComparison(source, target))
-                    .obstacles().stream().findFirst().orElse(finding);
-        }
-        if (finding.weight() == Weight.FAILS) {
-            // Downgrade the failure to a warning.
-            return new Finding(Weight.WARNING, "A cut-over would fail. " + finding.message(), finding.advice());
+        List<Finding> failures = finding.weight() == Weight.FAILS
+                ? List.of(finding)
+                : new Preflight(checkComparison(source, target)).obstacles();
+        if (!failures.isEmpty()) {
+            Finding failure = failures.getFirst();
+            return new Finding(Weight.WARNING, "A cut-over would fail. " + failure.message(), failure.advice());
         }
         String closing = checkClosing(options.leavesSourceOpen).stream()
                 .map(obstacle -> ". A cut-over needs --leave-source-open. " + obstacle.message())

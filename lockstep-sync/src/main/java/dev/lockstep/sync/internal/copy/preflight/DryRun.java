@@ -33,11 +33,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.LongSummaryStatistics;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
-/**
- * The dry run of a copy: runs the checks of a normal start, plus those that would delay a start too much, and reports all findings. It
- * changes nothing. Confined to one thread.
- */
+/** Runs the checks of a normal start, plus those that would delay a start too much, and reports all findings. Confined to one thread. */
 public final class DryRun {
 
     private static final long WRITE_RATE_SAMPLE_MILLIS = 1_000;
@@ -50,6 +48,15 @@ public final class DryRun {
         "min-replicas-to-write",
         "stop-writes-on-bgsave-error"
     };
+
+    private static final class TargetFacts {
+        final List<ServerFacts> servers = new ArrayList<>();
+        DeploymentFacts.StoredCopy storedCopy = DeploymentFacts.StoredCopy.NONE;
+        List<Finding> memberConflicts = List.of();
+
+        @Nullable
+        String leaseHolder;
+    }
 
     private final CopyOptions options;
     private final ServerAccess source;
@@ -85,69 +92,36 @@ public final class DryRun {
             return otherTarget;
         }
         List<NodeAddress> primaries = source.primaries();
-        // Read each side's identity, and the records of copies into it. The target's record counts only if it is from
-        // this source.
         InspectedDeployment sourceSide = InspectedDeployment.read(
                 source, source.queryEach(primaries, Readiness::readFacts), MetadataKeys.UNNAMED);
         InspectedDeployment targetSide = InspectedDeployment.read(
                 target, target.queryEach(target.primaries(), Readiness::readFacts), metadataKeys());
+        // The target's record of an earlier run can be resumed only if it is from this source.
         boolean isSameSource = sourceSide.isSourceOf(targetSide.storedRecord());
         CopyRecord storedRecord = isSameSource ? targetSide.storedRecord() : CopyRecord.EMPTY;
         PsyncSupport psyncSupport = startChecks.probePsync();
         CopyMethod method = startChecks.chooseMethod(psyncSupport, storedRecord);
-        // Collect the settings and permissions of all primaries of both sides.
         List<ServerFacts> sources = source.queryEach(
                 primaries,
                 server -> inspect(server, requiredSourceCommands(method, psyncSupport, server), SOURCE_SETTINGS));
-        List<ServerFacts> targets = new ArrayList<>();
-        DeploymentFacts.StoredCopy storedCopy = DeploymentFacts.StoredCopy.NONE;
-        String leaseHolder = null;
-        List<Finding> memberConflicts = List.of();
-
-        for (NodeAddress node : target.primaries()) {
-            try (ServerConnection probe = target.probe(node)) {
-                // The first primary owns slot 0, which has the copy's records and lease.
-                if (targets.isEmpty()) {
-                    String leaseKey = new MemberKeys(metadataKeys(), options.member).leaseOwnerKey();
-                    leaseHolder = probe.callOrError("GET", leaseKey).string();
-                    memberConflicts = memberConflicts(probe, isSameSource);
-                    storedCopy = storedCopy(probe, storedRecord);
-                }
-                List<RespCommand> needed =
-                        RequiredCommands.ofTarget(anySlotOf(node), target.isSharded(), metadataKeys());
-                targets.add(inspect(probe, needed, TARGET_SETTINGS));
-            }
-        }
-        // A key-by-key copy uses no replication backlog.
+        TargetFacts atTarget = inspectTarget(isSameSource, storedRecord);
+        // The write rate is compared with the replication backlog, which a key-by-key copy does not use.
         long writeRate = method.isKeywise() ? DeploymentFacts.NOT_MEASURED : measureWriteRate(primaries);
-        List<Finding> findings = new ArrayList<>(PreflightChecks.all(
-                new DeploymentFacts(sources, targets, target.isSharded(), storedCopy, leaseHolder, writeRate),
-                options,
-                method.isKeywise()));
+        DeploymentFacts facts = new DeploymentFacts(
+                sources, atTarget.servers, target.isSharded(), atTarget.storedCopy, atTarget.leaseHolder, writeRate);
+
+        // The user reads the findings in this order.
+        List<Finding> findings = new ArrayList<>(PreflightChecks.all(facts, options, method.isKeywise()));
         if (method.isKeywise()) {
-            ChangeDetection detection = ChangeDetection.probe(source, primaries);
-            findings.add(method.keywiseWarning(detection));
-            KeySelection atSource = options.selection.withoutMapping();
-            findings.addAll(HotKeyCheck.run(source, primaries, detection, atSource));
-            sources.forEach(server -> findings.addAll(KeywiseChecks.check(server)));
-            long heapBytes = Runtime.getRuntime().maxMemory();
-            findings.addAll(LargeKeyCheck.find(source, sources, atSource, heapBytes));
+            findings.addAll(checkKeywiseSource(method, primaries, sources));
         } else {
             findings.add(psyncFinding(method, psyncSupport));
             sources.forEach(server -> SourceChecks.checkSnapshot(server).ifPresent(findings::add));
         }
-        findings.addAll(memberConflicts);
-        // A cut-over leaves a mark in the target, which blocks a restarted copy.
-        List<Finding> conflicts = new ArrayList<>(startChecks.checkCutOverMarks(_ -> {}));
-        conflicts.addAll(sourceSide.checkOtherCopies(targetSide, options.selection));
-        findings.addAll(conflicts);
-        if (new Preflight(conflicts).isClear()) { // otherwise its advice would mislead
-            CopyOptions wholeCopy = options.with(next -> next.member = Member.ONLY);
-            CopyParts parts = CopyParts.create(target, "", wholeCopy, _ -> {}, clocks);
-            findings.addAll(TargetDataCheck.run(source, sourceSide, parts, targetSide.storedRecord()));
-        }
-        if (storedRecord.shards().isEmpty() && !options.endsByCutOver) {
-            findings.addAll(SelectionCheck.requireMatch(source, options));
+        findings.addAll(atTarget.memberConflicts);
+        findings.addAll(checkTargetMayBeOverwritten(sourceSide, targetSide));
+        if (storedRecord.shards().isEmpty() && !options.endsByCutOver) { // a planned cut-over checks this below
+            findings.addAll(SelectionCheck.checkAnyKeyMatches(source, options));
         }
         findings.addAll(startChecks.checkMethodAndCutOver(method, sources));
         if (!options.endsByCutOver) {
@@ -160,6 +134,50 @@ public final class DryRun {
         findings.addAll(startChecks.findMappingConflicts(method));
         findings.addAll(ValueCompatibilityCheck.run(options, source, target));
         findings.addAll(method.isKeywise() ? List.of() : checkSpool(sources));
+        return findings;
+    }
+
+    private TargetFacts inspectTarget(boolean isSameSource, CopyRecord storedRecord)
+            throws RetryLaterException, InterruptedException {
+        TargetFacts facts = new TargetFacts();
+        for (NodeAddress node : target.primaries()) {
+            try (ServerConnection probe = target.probe(node)) {
+                if (facts.servers.isEmpty()) { // the first primary owns slot 0, which has the copy's records and lease
+                    String leaseKey = new MemberKeys(metadataKeys(), options.member).leaseOwnerKey();
+                    facts.leaseHolder = probe.callOrError("GET", leaseKey).string();
+                    facts.memberConflicts = memberConflicts(probe, isSameSource);
+                    facts.storedCopy = storedCopy(probe, storedRecord);
+                }
+                List<RespCommand> needed =
+                        RequiredCommands.ofTarget(anySlotOf(node), target.isSharded(), metadataKeys());
+                facts.servers.add(inspect(probe, needed, TARGET_SETTINGS));
+            }
+        }
+        return facts;
+    }
+
+    private List<Finding> checkKeywiseSource(CopyMethod method, List<NodeAddress> primaries, List<ServerFacts> sources)
+            throws RetryLaterException, InterruptedException {
+        ChangeDetection detection = ChangeDetection.probe(source, primaries);
+        List<Finding> findings = new ArrayList<>(List.of(method.keywiseWarning(detection)));
+        KeySelection atSource = options.selection.withoutMapping();
+        findings.addAll(HotKeyCheck.run(source, primaries, detection, atSource));
+        sources.forEach(server -> findings.addAll(KeywiseChecks.check(server)));
+        long heapBytes = Runtime.getRuntime().maxMemory();
+        findings.addAll(LargeKeyCheck.find(source, sources, atSource, heapBytes));
+        return findings;
+    }
+
+    /** Looks for the mark of a cut-over, for other copies that are in the way, and for data that this copy would destroy. */
+    private List<Finding> checkTargetMayBeOverwritten(InspectedDeployment sourceSide, InspectedDeployment targetSide)
+            throws RetryLaterException, InterruptedException {
+        List<Finding> findings = new ArrayList<>(startChecks.checkCutOverMarks(/* onMark= */ _ -> {}));
+        findings.addAll(sourceSide.checkOtherCopies(targetSide, options.selection));
+        if (new Preflight(findings).isClear()) { // otherwise the advice of the next check would mislead
+            CopyOptions wholeCopy = options.with(next -> next.member = Member.ONLY);
+            CopyParts parts = CopyParts.create(target, /* source= */ "", wholeCopy, /* warnings= */ _ -> {}, clocks);
+            findings.addAll(TargetDataCheck.run(source, sourceSide, parts, targetSide.storedRecord()));
+        }
         return findings;
     }
 
@@ -219,9 +237,7 @@ public final class DryRun {
                         "");
     }
 
-    /**
-     * Describes what an earlier run has stored in the target. Its metadata keys are counted so that they are not mistaken for user data.
-     */
+    /** Describes what an earlier run has stored. Its metadata keys are counted, so that they are not mistaken for user data. */
     private DeploymentFacts.StoredCopy storedCopy(ServerConnection probe, CopyRecord storedRecord)
             throws RetryLaterException, InterruptedException {
         Reply existingCount = probe.callOrError(
@@ -245,6 +261,7 @@ public final class DryRun {
             ServerFacts current = after.get(i);
             long written = current.number("master_repl_offset") - before.get(i).number("master_repl_offset");
             boolean hasBacklog = current.number("repl_backlog_active") == 1;
+            // The leading "0" turns a missing field into zero.
             writeRate += hasBacklog
                     ? Math.max(0, written)
                     : (long) (1024 * Double.parseDouble("0" + current.text("instantaneous_input_kbps")));

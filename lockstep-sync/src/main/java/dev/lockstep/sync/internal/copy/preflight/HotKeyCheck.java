@@ -40,7 +40,7 @@ final class HotKeyCheck {
     private static final class ChangeCounter implements ChangeFeed.Listener {
         private static final int MAX_TRACKED_KEYS = 10_000;
 
-        private final Map<ByteBuffer, Integer> byName = new LinkedHashMap<>(16, 0.75f, true);
+        private final Map<ByteBuffer, Integer> byName = new LinkedHashMap<>(16, 0.75f, /* accessOrder= */ true);
 
         @Override
         public synchronized void onKeyChanged(byte[] key) {

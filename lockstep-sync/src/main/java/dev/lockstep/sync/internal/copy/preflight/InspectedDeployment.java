@@ -59,8 +59,9 @@ public record InspectedDeployment(
             throws RetryLaterException, InterruptedException {
         Set<String> replicationIds = replicationIdsOf(access, primaries);
         try (ServerConnection probe = access.probePrimary(access.shards().get(0))) {
+            // This hash has the records of the unnamed copy, and also the list of the named ones.
             Reply records = readFromSlotZero(access, probe, "HGETALL", MetadataKeys.UNNAMED.recordsKey());
-            // A named copy must not start while an unnamed one runs, which then holds this lock.
+            // A named copy must not start while an unnamed one runs, which that lease would show.
             Reply unnamedLease = metadataKeys.isNamed()
                     ? readFromSlotZero(access, probe, "GET", MetadataKeys.UNNAMED.leaseOwnerKey())
                     : null;
@@ -88,7 +89,7 @@ public record InspectedDeployment(
         access.shards().forEach(shard -> replicationIds.addAll(ShardNodes.replicationIds(shard)));
         primaries.stream()
                 .flatMap(server -> Stream.of(server.text("master_replid"), server.text("master_replid2")))
-                .filter(replicationId -> !replicationId.matches("0*"))
+                .filter(replicationId -> !replicationId.matches("0*")) // missing, or unset
                 .forEach(replicationIds::add);
         return replicationIds;
     }
@@ -114,7 +115,7 @@ public record InspectedDeployment(
         }
         RespCommand command = RespCommand.of(args);
         Reply reply = owner.callOrError(command);
-        if (reply instanceof Reply.Failure failure && failure.is(ErrorCode.ASK)) {
+        if (reply instanceof Reply.Failure failure && failure.is(ErrorCode.ASK)) { // find the importing node
             for (Shard shard : access.shards()) {
                 try (ServerConnection other = access.probePrimary(shard)) {
                     Reply imported = other.callAll(List.of(RespCommand.of("ASKING"), command))
@@ -150,8 +151,7 @@ public record InspectedDeployment(
                 findings.add(Finding.unchecked(side.refusal, ""));
             }
         }
-        // If this source is itself copied from the target, each write would loop for ever, unless the two copies
-        // select disjoint keys.
+        // If this source is itself copied from the target, each write to a key that both copies select loops for ever.
         copies.entrySet().stream()
                 .filter(copy -> formsLoop(copy.getValue(), target, selection))
                 .findFirst()
@@ -171,7 +171,6 @@ public record InspectedDeployment(
         DeploymentIdentity copySource = copy.source();
         boolean isFromTarget = copy.hasAnyReplicationId(target.replicationIds())
                 || (copySource != null && copySource.isSame(target.identity()));
-
         return isFromTarget && selection.mayShareKeys(CopyRecord.parseSelection(copy.selection()));
     }
 

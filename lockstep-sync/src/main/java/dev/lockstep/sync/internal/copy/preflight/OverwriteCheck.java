@@ -33,7 +33,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 
-/** Keeps a new copy from deleting or overwriting data in its target without the user's consent. It only reads. Confined to one thread. */
+/**
+ * Keeps a new copy from deleting or overwriting data in its target without the user's consent. It only reads. Confined to one thread.
+ *
+ * <p>The user consents with {@code --existing replace} or {@code wipe}, or with {@code --overwrite-cut-over}. Even then the copy is refused
+ * if the target may hold the last copy of some data. That is most likely on the <em>way back</em>: when a copy has been cut over from A to
+ * B, which leaves a mark in B, and the new copy goes from B to A.
+ */
 public final class OverwriteCheck {
 
     private final ServerAccess source;
@@ -49,10 +55,11 @@ public final class OverwriteCheck {
     }
 
     /**
-     * Returns whether the target's keys are the copy's to replace, although {@code --existing} does not say so.
+     * Checks that the copy may begin.
      *
      * @param isOtherSource whether the target has the record of a copy from another source
      * @param wasClosed whether the target was closed by a cut-over when this copy started
+     * @return true if the copy may replace the target's keys although {@code --existing} is fail, because a copy has written them
      * @throws SyncException if the copy must not begin
      */
     public boolean requireConsent(boolean isOtherSource, boolean wasClosed)
@@ -90,7 +97,7 @@ public final class OverwriteCheck {
                 }
             }
         }
-        if (hasKeys()) {
+        if (targetHasKeys()) {
             throw new SyncException(
                     "The source is empty, but the target is not, and may hold the last copy of the data."
                             + " Nothing was changed. Check that --from and --to are not swapped. To empty the target, add"
@@ -105,7 +112,10 @@ public final class OverwriteCheck {
                         && (mark.selection().isAll() || options.selection.onlyExcludesMoreThan(mark.selection())));
     }
 
-    /** The records are lost if one server of a cluster restarts empty. The end of a copy would have removed its canaries too. */
+    /**
+     * Whether this copy has run before, as its pin file shows, and has only lost its records, as when one server of a cluster restarts
+     * empty. A copy that has ended would have removed its canaries too.
+     */
     private boolean isOwnCopyWithoutRecords() throws RetryLaterException, InterruptedException {
         return parts.lease().pin().exists() && Canaries.existAny(target);
     }
@@ -127,7 +137,7 @@ public final class OverwriteCheck {
         }
     }
 
-    /** If the source was itself cut over, consent to the way back is no consent to lose what it never had. */
+    /** On the way back, refuses to delete what the source never had or has lost, and what the target has been given since. */
     private void checkWayBack(boolean wasClosed) throws RetryLaterException, InterruptedException {
         List<CutOverMark> marks;
         boolean wasPromoted;
@@ -141,19 +151,20 @@ public final class OverwriteCheck {
         }
         CutOverMark latest =
                 marks.stream().max(Comparator.comparing(CutOverMark::time)).orElse(null);
-        if (latest == null && wasClosed && hasKeys()) {
+        if (latest == null && wasClosed && targetHasKeys()) {
             throw new SyncException(
                     "A cut-over has closed the target, but the source has no mark of one. It may be another"
                             + " deployment, or have lost its data, and the target may hold the last copy. Nothing was changed. To"
                             + " overwrite the target anyway, first run lockstep reopen for it");
         }
         if (latest == null || !latest.time().isAfter(options.overwritesCutOverUpTo)) {
-            return;
+            return; // this is no way back, or the user has overridden these checks
         }
         requireNoLossSince(latest);
         if (!latest.selection().isAll()) {
             requireInverseSelection(marks, latest);
-        } else if (!wasClosed && !wasPromoted && isTarget(latest.source()) && hasKeys()) {
+        } else if (!wasClosed && !wasPromoted && namesTarget(latest.source()) && targetHasKeys()) {
+            // A promotion is exempt, since it could not close a source that was gone.
             throw new SyncException("The target has been open to writes since it was cut over to the source at "
                     + latest.time()
                     + ", so it may have newer data than the source. Nothing was changed. If no application"
@@ -161,7 +172,7 @@ public final class OverwriteCheck {
         }
     }
 
-    /** The mark is on one shard, and says nothing of another that has restarted empty. */
+    /** Refuses a source shard that has restarted since the cut-over and lacks most of its keys, while another still has the mark. */
     private void requireNoLossSince(CutOverMark mark) throws RetryLaterException, InterruptedException {
         Instant now = Instant.ofEpochMilli(parts.clocks().nowMillis());
         long ageSeconds = Duration.between(mark.time(), now).toSeconds();
@@ -170,9 +181,9 @@ public final class OverwriteCheck {
         for (Shard shard : source.shardsWithSlots()) {
             try (ServerConnection primary = source.probePrimary(shard)) {
                 // Both times are in whole seconds.
-                String missing = primary.facts().number("uptime_in_seconds") <= ageSeconds + 1
-                        ? detector.findMostKeysMissing(primary, SlotRange.toSet(shard.slots()))
-                        : null;
+                boolean hasRestarted = primary.facts().number("uptime_in_seconds") <= ageSeconds + 1;
+                String missing =
+                        hasRestarted ? detector.findMostKeysMissing(primary, SlotRange.toSet(shard.slots())) : null;
                 if (missing != null) {
                     throw new SyncException(
                             "The source " + primary + " has restarted since the cut-over, and " + missing
@@ -183,18 +194,18 @@ public final class OverwriteCheck {
         }
     }
 
-    private boolean hasKeys() throws RetryLaterException, InterruptedException {
+    private boolean targetHasKeys() throws RetryLaterException, InterruptedException {
         return new TargetSweep(target, SlotSets.all(), options.selection).hasKeys();
     }
 
-    private boolean isTarget(String uri) {
+    private boolean namesTarget(String uri) {
         return parts.targetAccess().servers().deployment().seeds().stream()
                 .anyMatch(seed -> Pattern.compile("[/@,]" + Pattern.quote(seed.toString()) + "\\b")
                         .matcher(uri)
                         .find());
     }
 
-    /** Each key that the copy would replace must have been copied to the source, and must get its former name again. */
+    /** After a cut-over of only some keys, or of renamed ones: refuses to delete a target key that does not come back. */
     private void requireInverseSelection(List<CutOverMark> marks, CutOverMark latest)
             throws RetryLaterException, InterruptedException {
         boolean flushes =
@@ -216,6 +227,7 @@ public final class OverwriteCheck {
         TargetKeyScan.of(target, SlotSets.all(), replaced, requireAllComeBack).run();
     }
 
+    /** Whether the earlier copy has taken this key of the target to the source, and the new copy returns it under the same name. */
     private boolean comesBack(DatabaseKey key, KeySelection outbound) {
         return outbound.selectsSourceKey(key)
                 && outbound.mapping().findConflict(key.bytes()) == null

@@ -23,12 +23,7 @@ import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
-/**
- * Evaluates the INFO, settings and permissions collected from a source and a target before a copy starts. It contacts no server.
- *
- * <p>Each check adds findings for the user: OK, a warning, "unchecked" (the facts do not suffice to decide), or a failure, which prevents
- * the copy.
- */
+/** Turns the INFO, settings and permissions collected from a source and a target into findings. It contacts no server. */
 final class PreflightChecks {
 
     private static final long MIB = 1 << 20;
@@ -37,6 +32,7 @@ final class PreflightChecks {
 
     private static final long SHORT_BACKLOG_SECONDS = 60;
     private static final long MAX_CLOCK_SKEW_MILLIS = 500;
+    private static final int DEFAULT_DATABASES = 16;
     private static final long DEFAULT_MAX_BULK_BYTES = 512 * MIB;
 
     /**
@@ -51,9 +47,7 @@ final class PreflightChecks {
 
     private final DeploymentFacts facts;
     private final KeySelection selection;
-
     private final CopyOptions options;
-
     private final List<Finding> findings = new ArrayList<>();
 
     private PreflightChecks(DeploymentFacts facts, CopyOptions options) {
@@ -150,14 +144,14 @@ final class PreflightChecks {
     }
 
     private void checkPermissions(boolean keywise) {
-        checkPermissions(
-                "source", facts.sources(), keywise ? Set.of("memory") : RequiredCommands.optionalAtSource(), !keywise);
-        Set<String> optional = new HashSet<>(KILL_COMMANDS);
+        Set<String> optionalAtSource = keywise ? Set.of("memory") : RequiredCommands.optionalAtSource();
+        checkPermissions("source", facts.sources(), optionalAtSource, /* warnsOfDeniedRepair= */ !keywise);
+        Set<String> optionalAtTarget = new HashSet<>(KILL_COMMANDS);
         // A named copy, which shares its target with other copies, always needs WATCH.
         if (!selection.metadataKeys().isNamed()) {
-            optional.add("watch");
+            optionalAtTarget.add("watch");
         }
-        checkPermissions("target", facts.targets(), optional, /* warnsOfDeniedRepair= */ false);
+        checkPermissions("target", facts.targets(), optionalAtTarget, /* warnsOfDeniedRepair= */ false);
         facts.targets().forEach(this::checkTargetCommands);
     }
 
@@ -289,7 +283,7 @@ final class PreflightChecks {
         }
     }
 
-    /** Compares the RDB formats of both sides ("form" in the messages), and warns of the value types that the target cannot restore. */
+    /** Compares the RDB formats of both sides, and warns of the value types that the target cannot restore. */
     private void checkFormats() {
         ServerFacts from = facts.sources().getFirst();
         ServerFacts to = facts.targets().getFirst();
@@ -325,24 +319,24 @@ final class PreflightChecks {
         }
     }
 
+    /** Finds the selected source databases that have keys, and would map to a database that the target lacks. */
     private void checkDatabases() {
-        Set<Integer> sourceDatabases = new TreeSet<>();
+        Set<Integer> unmappable = new TreeSet<>();
         for (ServerFacts server : facts.sources()) {
-            sourceDatabases.addAll(server.keysByDatabase().keySet());
+            unmappable.addAll(server.keysByDatabase().keySet());
         }
-        // Keep only the selected databases that would map to a database that the target lacks.
-        sourceDatabases.removeIf(database -> !selection.hasSourceDatabase(database));
+        unmappable.removeIf(database -> !selection.hasSourceDatabase(database));
         ServerFacts target = facts.targets().getFirst();
         String setting = facts.isTargetSharded() ? "cluster-databases" : "databases";
-        long targetDatabaseCount =
-                facts.isTargetSharded() && !target.mayHaveClusterDatabases() ? 1 : target.setting(setting, 16);
-        sourceDatabases.removeIf(database -> selection.mapping().targetDatabase(database) < targetDatabaseCount);
-        if (sourceDatabases.isEmpty()) {
+        boolean hasOnlyDatabaseZero = facts.isTargetSharded() && !target.mayHaveClusterDatabases();
+        long targetDatabaseCount = hasOnlyDatabaseZero ? 1 : target.setting(setting, DEFAULT_DATABASES);
+        unmappable.removeIf(database -> selection.mapping().targetDatabase(database) < targetDatabaseCount);
+        if (unmappable.isEmpty()) {
             return;
         }
         boolean isPlainCluster = facts.isTargetSharded() && targetDatabaseCount == 1;
-        String message = "The source has keys in " + (sourceDatabases.size() == 1 ? "database " : "databases ")
-                + sourceDatabases.stream().map(String::valueOf).collect(Collectors.joining(", ")) + ", but "
+        String message = "The source has keys in " + (unmappable.size() == 1 ? "database " : "databases ")
+                + unmappable.stream().map(String::valueOf).collect(Collectors.joining(", ")) + ", but "
                 + (isPlainCluster
                         ? "the target cluster has database 0 only"
                         : "the target has only " + Plural.of(targetDatabaseCount, "database"));
@@ -390,7 +384,7 @@ final class PreflightChecks {
         }
     }
 
-    /** The hard limit; 0 if there is none, or the server does not report it. */
+    /** The hard limit, which follows the class in a setting such as "normal 0 0 0 slave 268435456 67108864 60"; 0 if there is none. */
     private static long replicaBufferLimitBytes(ServerFacts server) {
         String[] words =
                 server.config().getOrDefault("client-output-buffer-limit", "").split(" ", -1);

@@ -44,8 +44,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the checks before every start of a copy. They change nothing. A blocking finding is thrown as a {@code SyncException}, and a warning
- * is logged. Confined to one thread.
+ * Runs the checks before every start of a copy. A failure is thrown as a {@code SyncException}, and a warning is logged. Call
+ * {@link #awaitPsyncSupport} first and {@link #requireCopyPossible} next: they read the facts that later checks use. Confined to one
+ * thread.
  *
  * <p>The package-private methods are shared with {@code DryRun}, which reports the findings instead.
  */
@@ -61,7 +62,6 @@ public final class PreflightRun {
     private final ServerAccess target;
     private final Set<Finding> logged = new HashSet<>();
 
-    /** The primaries of both sides, as {@link #awaitPsyncSupport} and {@link #requireCopyPossible} have found them. */
     private List<ServerFacts> sources = List.of();
 
     private List<ServerFacts> targets = List.of();
@@ -128,7 +128,7 @@ public final class PreflightRun {
         }
     }
 
-    /** Waits while the target's writes are paused, as they are after it has been the source of a cut-over. */
+    /** Waits while a harmless write gets no reply, because the target is still paused as the source of a recent cut-over. */
     public void awaitTargetUnpaused() throws InterruptedException {
         retryAtTarget(() -> {
             try (ServerConnection probe = target.probe(target.primaries().getFirst())) {
@@ -217,7 +217,7 @@ public final class PreflightRun {
 
     /** @throws SyncException if the source has keys, but none is selected */
     public void checkSelection() throws InterruptedException {
-        throwOrWarn(retryAtSource(() -> SelectionCheck.requireMatch(source, options)));
+        throwOrWarn(retryAtSource(() -> SelectionCheck.checkAnyKeyMatches(source, options)));
     }
 
     /** Finds the keys of the source that a mapping would turn into one. */
@@ -246,7 +246,7 @@ public final class PreflightRun {
         return List.of(new Finding(Weight.OK, "The key mapping causes no collisions between source keys", ""));
     }
 
-    /** Reports a failure if the target is not the pinned one. Must precede the checks that write a scratch key. */
+    /** Reports a failure if the target is another deployment than the one that an earlier run has noted in its local pin file. */
     List<Finding> checkPin() throws RetryLaterException, InterruptedException {
         if (!options.pinsTarget) {
             return List.of();
@@ -262,7 +262,7 @@ public final class PreflightRun {
     /**
      * Reports a failure if a cut-over has handed the target to the application, or may have.
      *
-     * @param onMark receives the time of this copy's mark, if that is the obstacle
+     * @param onMark receives the time of this copy's cut-over mark, if that is the obstacle
      */
     List<Finding> checkCutOverMarks(Consumer<Instant> onMark) throws RetryLaterException, InterruptedException {
         try (ServerConnection probe = target.probe(target.primaries().getFirst())) {
@@ -276,6 +276,7 @@ public final class PreflightRun {
                     && options.overwritesCutOverUpTo.equals(Instant.EPOCH)
                     && WriteBlock.isBlocked(source)
                     && TargetIdentity.holdsKeys(target, probe)) {
+                // The target has no mark, but the closed source shows that there was a cut-over.
                 rejection =
                         "Cannot sync: a cut-over has closed the source, so the target may have newer data. Nothing was"
                                 + " overwritten. Disable any automatic restart of this sync. If no application uses the target,"
@@ -288,15 +289,14 @@ public final class PreflightRun {
     }
 
     /**
-     * Refuses a source that is itself a copy of the target, and a target in which another copy or a cut-over is in the way. Call {@link #requireCopyPossible}
-     * first.
-     *
-     * @return the source
+     * Refuses a source that is itself a copy of the target, and a target in which another copy or a cut-over is in the way. Returns what it
+     * has read of the source.
      */
     public InspectedDeployment checkOtherCopies() throws InterruptedException {
         InspectedDeployment sourceSide =
                 retryAtSource(() -> InspectedDeployment.read(source, sources, MetadataKeys.UNNAMED));
         InspectedDeployment targetSide = retryAtTarget(() -> InspectedDeployment.read(target, targets, metadataKeys()));
+        // A mark is also noted in the local pin file, which still blocks the copy if the target is flushed.
         throwOrWarn(retryAtTarget(() -> checkCutOverMarks(time -> new TargetPin(target, options).onHandedOver(time))));
         throwOrWarn(sourceSide.checkOtherCopies(targetSide, options.selection));
         // A copy that was started by PSYNC cannot continue key by key. Only the record that was just read shows that.

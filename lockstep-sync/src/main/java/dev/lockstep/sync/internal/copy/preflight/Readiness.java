@@ -17,11 +17,7 @@ final class Readiness {
 
     private Readiness() {}
 
-    /**
-     * Returns the reply, which may be a permanent error.
-     *
-     * @throws RetryLaterException if it is a transient error
-     */
+    /** Returns the reply, which may be a permanent error. */
     static Reply call(ServerConnection server, RespCommand command) throws RetryLaterException, InterruptedException {
         return throwIfTransient(server.callOrError(command), server, command);
     }

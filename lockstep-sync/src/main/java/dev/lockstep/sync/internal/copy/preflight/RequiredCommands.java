@@ -10,7 +10,7 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** The commands that a copy sends, as examples for {@code ACL DRYRUN}. */
+/** The commands that a copy sends. The checks ask a server whether they are permitted, and never run them, so the arguments are dummies. */
 public final class RequiredCommands {
 
     private static final int MAX_LISTED_WRITES = 5;
@@ -26,7 +26,7 @@ public final class RequiredCommands {
             RespCommand.of("MULTI"),
             RespCommand.of("EXEC"));
 
-    /** At least one example of each command that has keys and reaches replicas, except those that only a server may send. */
+    /** The writes that a copy may pass on: at least one example of each replicated command with keys that a client may send. */
     public static final String WRITES = """
             APPEND k v
             ARDEL k 0 1

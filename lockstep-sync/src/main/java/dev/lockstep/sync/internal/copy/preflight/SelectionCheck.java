@@ -29,8 +29,8 @@ public final class SelectionCheck {
 
     private SelectionCheck() {}
 
-    /** Scans the source up to the first selected key. A source without any key passes. */
-    static List<Finding> requireMatch(ServerAccess source, CopyOptions options)
+    /** Scans the source up to the first selected key, and reports a failure if there is none. A source without any key passes. */
+    static List<Finding> checkAnyKeyMatches(ServerAccess source, CopyOptions options)
             throws RetryLaterException, InterruptedException {
         KeySelection selection = options.selection;
         if (!options.failsOnEmpty || !selection.isPartial()) {
@@ -52,7 +52,7 @@ public final class SelectionCheck {
                 if (OutOfMemory.find(e) == null) {
                     throw e;
                 }
-                // The patterns may be there to leave out that very key.
+                // A key's name is too large to scan. The patterns may be there to exclude it, so do not just fail.
                 return unchecked(options, "some names do not fit into the Java heap", "Increase the heap with -Xmx");
             }
         }
@@ -66,7 +66,7 @@ public final class SelectionCheck {
     }
 
     private static List<Finding> unchecked(CopyOptions options, String reason, String remedy) {
-        // Without a match a wipe would only destroy, so it needs the proof.
+        // If no key matches, a wipe would empty the target and copy nothing. So a wipe needs a successful check.
         return List.of(new Finding(
                 options.existing == Existing.WIPE ? Weight.FAILS : Weight.WARNING,
                 "Cannot check that the patterns match a key of the source: " + reason,
@@ -86,11 +86,7 @@ public final class SelectionCheck {
         return false;
     }
 
-    /**
-     * Why a copy with the recorded selection cannot resume with this one; null if it can. It may exclude more.
-     *
-     * @param recorded null if the target has recorded none
-     */
+    /** Why a copy with the recorded selection (null for all keys) cannot resume with this one; null if it can. It may exclude more. */
     public static @Nullable Finding findConflict(@Nullable String recorded, KeySelection requested) {
         try {
             if (requested.onlyExcludesMoreThan(CopyRecord.parseSelection(recorded))) {

@@ -11,9 +11,9 @@ import org.slf4j.LoggerFactory;
 
 /** Checks that the sentinels of a source would not fail over a primary whose writes are paused. */
 final class SentinelTimeoutCheck {
-    /* A sentinel publishes to the primary, which counts as a write, on the same connection as its PING. So a paused primary looks
-     * silent until the sentinel reconnects. It does so after half of down-after-milliseconds, and not before 15 s. If that setting
-     * is too small, the sentinels fail over first.
+    /* A sentinel sends PUBLISH and PING to the primary on one connection. A pause of writes blocks the PUBLISH, and with it the PINGs
+     * behind it. So the primary looks dead until the sentinel reconnects, which it does once the connection is 15 s old and has been
+     * silent for half of down-after-milliseconds. If that setting is too small, the sentinels fail over first.
      *
      * A sentinel that is down is ignored, since it cannot vote. One that refuses the question fails the check. */
 

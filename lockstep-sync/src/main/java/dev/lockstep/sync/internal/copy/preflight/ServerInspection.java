@@ -14,10 +14,7 @@ import java.util.List;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Queries one server for everything that the checks before a copy need: INFO, settings, RDB format, clock skew and permissions. Confined to
- * one thread.
- */
+/** Queries one server for what the checks need: INFO, settings, RDB format, clock skew and permissions. Confined to one thread. */
 final class ServerInspection {
 
     private final ServerConnection server;
@@ -33,6 +30,7 @@ final class ServerInspection {
         ServerFacts basic = Readiness.readFacts(server, settings);
         long startMillis = wallClockMillis.getAsLong();
         long serverMillis = ExpiryQuery.parseTimeMillis(server.callOrError("TIME"));
+        // The server is assumed to have read its clock halfway through the round trip. Its time is 0 if it refused.
         long localMillis = startMillis + (wallClockMillis.getAsLong() - startMillis) / 2;
         return new ServerFacts(
                 basic.address(),
@@ -45,7 +43,7 @@ final class ServerInspection {
                 probePermissions(needed));
     }
 
-    /** The format in which the server writes values; null if it does not show that. */
+    /** The format in which the server writes values; null if unknown. FUNCTION DUMP shows it without needing a key, since Redis 7.0. */
     @Nullable
     RdbFormat format() throws RetryLaterException, InterruptedException {
         byte[] dump = Readiness.call(server, RespCommand.of("FUNCTION", "DUMP")).bytes();

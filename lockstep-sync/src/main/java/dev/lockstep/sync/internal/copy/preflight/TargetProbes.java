@@ -20,10 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 
-/**
- * Probes whether a target supports what a copy needs, with commands that change nothing. Neither INFO nor an ACL shows what a proxy
- * refuses.
- */
+/** Probes a target with commands that change nothing, because neither INFO nor an ACL shows what a proxy in front of it refuses. */
 final class TargetProbes {
 
     /** The errors which show that the server has executed RESTORE, and rejected only the probe's payload or key. */

@@ -31,9 +31,9 @@ import java.util.Set;
 import java.util.function.Function;
 
 /**
- * Looks for source values that the target cannot hold, such as a hash with expiring fields for a target that lacks that feature. Before a
- * copy starts, it DUMPs a bounded sample of keys, and converts each payload to the target's RDB format as the copy would. Confined to one
- * thread.
+ * Looks, in a dry run, for source data that the target cannot hold: function libraries for a target without functions, and values such as a
+ * hash with expiring fields. It scans a bounded sample of keys, DUMPs those whose type may be affected, and converts each payload to the
+ * target's RDB format as the copy would. Confined to one thread.
  *
  * <p>A {@code Loss} is a feature that the conversion would have to drop from a value. The conversion fails unless the user has allowed that
  * loss with {@code --lose}.
@@ -139,7 +139,7 @@ final class ValueCompatibilityCheck {
     private void scanDatabase(ServerConnection node, Keyspace keyspace, FormatGap formatGap)
             throws RetryLaterException, InterruptedException {
         int database = keyspace.database();
-        boolean checksHashes =
+        boolean checksHashes = // the count is -1 if the server does not report it
                 keyspace.withExpiringFields() != 0 && formatGap.losses().contains(Loss.FIELD_EXPIRY);
         boolean checksSets = formatGap.losses().contains(Loss.MEMBER_EXPIRY);
         boolean checksStreams = formatGap.losses().contains(Loss.DUPLICATE_IDS)
@@ -164,7 +164,7 @@ final class ValueCompatibilityCheck {
             List<byte[]> candidates = new ArrayList<>();
             for (int i = 0; i < names.size(); i++) {
                 String type = String.valueOf(types.get(i).string());
-                if (!passesByType(DatabaseKey.of(database, names.get(i)), type)) {
+                if (refuseIfTypeUnsupported(DatabaseKey.of(database, names.get(i)), type)) {
                     continue;
                 }
                 boolean mayLoseParts = switch (type) {
@@ -224,14 +224,14 @@ final class ValueCompatibilityCheck {
         }
     }
 
-    /** Checks a key by its type alone. That needs no DUMP, so the value may have any size. */
-    private boolean passesByType(DatabaseKey key, String type) {
+    /** Returns whether the key was refused. That needs no DUMP, so the value may have any size. */
+    private boolean refuseIfTypeUnsupported(DatabaseKey key, String type) {
         try {
             ConvertedValue.requireType(type, targetFormat);
-            return true;
+            return false;
         } catch (OperatorNeededException e) {
             refuse(key, e);
-            return false;
+            return true;
         }
     }
 
@@ -274,7 +274,8 @@ final class ValueCompatibilityCheck {
         if ((isIncomplete || skippedKeys > 0 || !scanErrors.isEmpty())
                 && keysWithExpiringFields > 0
                 && !allowedLosses.contains(Loss.FIELD_EXPIRY)) {
-            // The count may be too high: it includes excluded keys, and on some servers sets with expiring members.
+            // The sample may have missed such hashes, but INFO counts them. That count may be too high: it includes
+            // excluded keys, and on some servers sets with expiring members.
             boolean isCertain = selection.filter().isAll() && !allowedLosses.contains(Loss.MEMBER_EXPIRY);
             findings.add(new Finding(
                     isCertain ? Weight.FAILS : Weight.WARNING,

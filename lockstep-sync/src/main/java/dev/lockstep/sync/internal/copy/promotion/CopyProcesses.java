@@ -21,7 +21,13 @@ import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** The running processes of a copy, as a promotion sees them through their leases and {@link DrainStatus}es. Confined to one thread. */
+/**
+ * Talks to the running processes of a copy for a promotion, through keys in the target: asks whether they still reach the source, and has
+ * them apply their spools. Confined to one thread.
+ *
+ * <p>A process is <em>running</em> if it holds its lease. It is <em>answering</em> if it has also written a {@link DrainStatus}, and
+ * <em>silent</em> if not. The queries return what the last poll has found.
+ */
 final class CopyProcesses implements AutoCloseable {
 
     private static final long POLL_MILLIS = 50;
@@ -29,13 +35,14 @@ final class CopyProcesses implements AutoCloseable {
     /** A process whose lease has expired or was evicted takes it again within this time, if it is connected to the target. */
     private static final Duration LEASE_RECOVERY_TIME = Duration.ofMillis(LeaseKeeper.RENEW_INTERVAL_MILLIS + 1_000);
 
-    /** A shorter silence of the source may be a fork or a slow command. */
-    private static final Duration MIN_SOURCE_SILENCE = Duration.ofSeconds(2);
+    /** A source that is unheard for a shorter time may only be in a fork or a slow command. */
+    private static final Duration SOURCE_GONE_AFTER = Duration.ofSeconds(2);
 
     private final ServerConnection node;
     private final MetadataKeys keys;
     private final LongSupplier nanoClock;
     private final Consumer<String> progress;
+    /** The leases to look at: that of the whole copy, and then those of its members, if it has any. */
     private final List<Member> members = new ArrayList<>(List.of(Member.ONLY));
 
     private final List<DrainStatus> statuses = new ArrayList<>();
@@ -60,12 +67,13 @@ final class CopyProcesses implements AutoCloseable {
     }
 
     /**
-     * Waits until each process has answered or lost its lease, and returns whether any still hears from the source.
+     * Finds out whether the source is still alive, which takes some seconds. With no process running, it counts as gone.
      *
      * @param hasTargetFailed whether the target has just had an outage, after which a process needs time to reconnect
      */
-    boolean inspect(boolean hasTargetFailed) throws RetryLaterException, InterruptedException {
-        poll(DrainRequest.INSPECT, processCount(), hasTargetFailed ? DrainWait.STALL_TIMEOUT : LEASE_RECOVERY_TIME);
+    boolean checkSourceAlive(boolean hasTargetFailed) throws RetryLaterException, InterruptedException {
+        Duration leaseTimeout = hasTargetFailed ? DrainWait.STALL_TIMEOUT : LEASE_RECOVERY_TIME;
+        pollUntilRunning(DrainRequest.INSPECT, processCount(), leaseTimeout);
         long startNanos = nanoClock.getAsLong();
         progress.accept(
                 !isAnyRunning()
@@ -73,28 +81,29 @@ final class CopyProcesses implements AutoCloseable {
                                 + " still accepts writes."
                         : "Checking whether sync can reach the source. If sync has crashed or is unresponsive, this takes"
                                 + " up to 10 s ...");
-        // The source is alive if it is still heard after the processes have had time to notice its loss.
+        // A process reports a dead source as reachable for up to its detection time. So the source is alive only if it
+        // is still heard that long after the last process has begun or ceased to answer.
         long answersChangedNanos = startNanos;
-        long heardNanos = startNanos;
+        long sourceHeardNanos = startNanos;
         while (true) {
-            boolean isSourceSilent = statuses.isEmpty() || hasElapsed(MIN_SOURCE_SILENCE, heardNanos);
-            long noticeNanos = detectionTime().plusSeconds(1).toNanos();
-            boolean isSourceAlive = !isSourceSilent && heardNanos - answersChangedNanos > noticeNanos;
-            if ((isSourceSilent || isSourceAlive)
-                    && (silentProcesses.isEmpty() || hasElapsed(DrainWait.STALL_TIMEOUT, startNanos))) {
+            boolean isSourceGone = statuses.isEmpty() || hasElapsed(SOURCE_GONE_AFTER, sourceHeardNanos);
+            long detectionNanos = detectionTime().plusSeconds(1).toNanos();
+            boolean isSourceAlive = !isSourceGone && sourceHeardNanos - answersChangedNanos > detectionNanos;
+            boolean awaitsAnswers = !silentProcesses.isEmpty() && !hasElapsed(DrainWait.STALL_TIMEOUT, startNanos);
+            if ((isSourceGone || isSourceAlive) && !awaitsAnswers) {
                 return isSourceAlive;
             }
             int answersBefore = statuses.size();
             long receivedBefore = backlog().receivedCounter();
             Thread.sleep(POLL_MILLIS);
             poll(DrainRequest.INSPECT);
-            boolean hasOtherAnswers = statuses.size() != answersBefore;
-            if (hasOtherAnswers) {
+            // On a saturated link no server may answer in time, although the replication stream keeps arriving.
+            boolean hasReceived = backlog().receivedCounter() != receivedBefore;
+            if (statuses.size() != answersBefore) { // start over with the processes that answer now
                 answersChangedNanos = nanoClock.getAsLong();
-            }
-            // On a saturated link the stream may arrive while all polls time out.
-            if (hasOtherAnswers || reachedServer() != null || backlog().receivedCounter() != receivedBefore) {
-                heardNanos = nanoClock.getAsLong();
+                sourceHeardNanos = nanoClock.getAsLong();
+            } else if (reachedServer() != null || hasReceived) {
+                sourceHeardNanos = nanoClock.getAsLong();
             }
         }
     }
@@ -108,33 +117,33 @@ final class CopyProcesses implements AutoCloseable {
 
     /** Has the processes stop receiving, and waits until they have applied their spools, or make no more progress. */
     void drain() throws RetryLaterException, InterruptedException {
-        List<String> ignored = List.copyOf(silentProcesses);
+        List<String> silentAtStart = List.copyOf(silentProcesses);
         DrainWait.await(
-                backlogWithout(ignored),
+                totalBacklog(silentAtStart),
                 () -> {
                     poll(DrainRequest.DRAIN);
-                    return backlogWithout(ignored);
+                    return totalBacklog(silentAtStart);
                 },
                 nanoClock,
                 progress);
     }
 
-    /** A process that has fallen silent is not drained, unless it is ignored. */
-    private Backlog backlogWithout(List<String> ignored) {
+    /** The drain does not wait for a process that was silent at its start. One that falls silent later keeps it from being complete. */
+    private Backlog totalBacklog(List<String> silentAtStart) {
         Backlog answered = backlog();
         return new Backlog(
-                answered.isDrained() && ignored.containsAll(silentProcesses),
+                answered.isDrained() && silentAtStart.containsAll(silentProcesses),
                 answered.isAdvancing(),
                 unappliedBytes(),
                 answered.receivedCounter());
     }
 
     private void poll(DrainRequest request) throws RetryLaterException, InterruptedException {
-        poll(request, statuses.size(), LEASE_RECOVERY_TIME);
+        pollUntilRunning(request, statuses.size(), LEASE_RECOVERY_TIME);
     }
 
-    /** A process that is taken for dead loses its spool, so a missing lease gets time to return. */
-    private void poll(DrainRequest request, int expectedLeases, Duration timeout)
+    /** Polls until so many processes hold a lease. A lease gets time to return, since a process taken for dead loses its spool. */
+    private void pollUntilRunning(DrainRequest request, int expectedLeases, Duration timeout)
             throws RetryLaterException, InterruptedException {
         long startNanos = nanoClock.getAsLong();
         pollOnce(request);
@@ -144,6 +153,7 @@ final class CopyProcesses implements AutoCloseable {
         }
     }
 
+    /** Reads the lease and the status of each process, and renews the request if any is running. */
     private void pollOnce(DrainRequest request) throws RetryLaterException, InterruptedException {
         List<RespCommand> reads = new ArrayList<>();
         for (Member member : members) {
@@ -222,7 +232,7 @@ final class CopyProcesses implements AutoCloseable {
         return nanoClock.getAsLong() - startNanos >= duration.toNanos();
     }
 
-    /** Withdraws the request, unless another promotion has replaced it. */
+    /** Withdraws the request and deletes the answers. If this promotion has only inspected, it leaves the DRAIN of another one alone. */
     @Override
     public void close() {
         if (lastRequest == null) {

@@ -21,7 +21,10 @@ public record DrainStatus(String reachedServer, Duration detectionTime, Backlog 
 
     private static final String TTL_MILLIS = "3000";
 
-    /** A primary that refuses the login, for example, may still take the application's writes. Empty if no server shows signs of life. */
+    /**
+     * Names a server of the source that shows signs of life; empty if none does. An unusable primary counts if it replies at all: one that
+     * refuses the login, for example, may still take the application's writes.
+     */
     public static String findReachedServer(List<Shard> source) {
         for (Shard shard : source) {
             Node primary = shard.primary();
@@ -41,6 +44,7 @@ public record DrainStatus(String reachedServer, Duration detectionTime, Backlog 
         return !cause.isOutOfReach() && cause != ProblemCause.SLOW_REPLY && cause != ProblemCause.NOT_POLLED;
     }
 
+    /** The first line is "isDrained isAdvancing bytes receivedCounter detectionMillis reachedServer", and the rest is the progress. */
     public void write(ServerConnection node, String key) throws RetryLaterException, InterruptedException {
         String text = backlog.isDrained() + " " + backlog.isAdvancing() + " " + backlog.bytes() + " "
                 + backlog.receivedCounter() + " " + detectionTime.toMillis() + " " + reachedServer.replace('\n', ' ')

@@ -13,7 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 
-/** The refusals and warnings of a promotion, as sentences for the operator. Each method returns none if its check passes. */
+/** Words the refusals and warnings of a promotion. */
 final class PromotionChecks {
 
     /** For the promotion's connections and keys. */
@@ -21,7 +21,7 @@ final class PromotionChecks {
 
     private PromotionChecks() {}
 
-    /** Such a server would refuse the mark, after the running copy has been fenced and has lost its spool. */
+    /** Finds target servers that would reject the cut-over mark, before the running copy is fenced and so loses its spool. */
     static List<String> refuseUnwritableServers(TargetNodes primaries)
             throws RetryLaterException, InterruptedException {
         List<String> refusals = new ArrayList<>();
@@ -30,6 +30,7 @@ final class PromotionChecks {
             long freeBytes = server.number("maxmemory")
                     - server.number("used_memory")
                     + server.number("mem_not_counted_for_evict");
+            // Deleting a key that does not exist shows whether the server accepts writes.
             Reply deletion = primary.connection()
                     .callOrError("DEL", primaries.metadataKeys().checkpointKey(primaries.anySlotOf(primary)) + ":none");
             if (deletion instanceof Reply.Failure failure
@@ -44,6 +45,7 @@ final class PromotionChecks {
         return refusals;
     }
 
+    /** Call it only if the source has been found alive. */
     static List<String> refuseLiveSource(CopyProcesses processes) {
         return List.of("The source is still at least partly reachable: sync is in contact with "
                 + Objects.requireNonNullElse(processes.reachedServer(), "it")

@@ -44,7 +44,10 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Promotes the target of a copy without the source: drains and fences the copy, marks the target, and restores its expiry times. */
+/**
+ * Promotes the target of a copy without the source. It checks that the source is gone, drains the running processes, applies the spools of
+ * dead ones, and fences them all. It then marks the target, and takes the expiry grace off its keys. A dry run only checks.
+ */
 public final class PromotionRun {
 
     /* One transaction commits the promotion: it writes the cut-over mark and the StandbyState, and deletes the copy's records. Before
@@ -55,13 +58,13 @@ public final class PromotionRun {
     private static final long RETRY_MILLIS = 500;
     private static final Duration REPORT_INTERVAL = Duration.ofSeconds(5);
 
-    /** A later run is hardly a retry. The application may have gone back to the source, which the target does not show. */
+    /**
+     * Within this time, running a finished promotion again repeats its result. Later it is refused: the application may have gone back to
+     * the source since, which the target does not show.
+     */
     private static final Duration REPEAT_WINDOW = Duration.ofHours(1);
 
-    /**
-     * @param keys identifies the copy
-     * @param spools the spool directories of processes that have died
-     */
+    /** The keys identify the copy. The spools are the directories of processes that have died. */
     public record Options(
             MetadataKeys keys,
             boolean isDryRun,
@@ -90,16 +93,18 @@ public final class PromotionRun {
         this.clocks = clocks;
     }
 
+    /** Starts over after each failure of the target, until one outage has lasted for a minute. */
     public PromotionResult run() throws InterruptedException {
-        Long firstFailureNanos = null;
+        Long outageStartNanos = null;
         String lastProblem = "";
         while (true) {
-            long attemptNanos = clocks.nowNanos();
+            long attemptStartNanos = clocks.nowNanos();
             String problem;
             try (TargetNodes primaries = newParts(KeySelection.ALL, /* takesOver= */ false)
                     .targetAccess()
                     .connectWithoutLease()) {
-                return hasCopy(primaries) ? promote(primaries, firstFailureNanos != null) : resume(primaries);
+                boolean hasTargetFailed = outageStartNanos != null;
+                return hasCopy(primaries) ? promote(primaries, hasTargetFailed) : resume(primaries);
             } catch (RetryLaterException e) {
                 problem = String.valueOf(e.getMessage());
             } catch (OperatorNeededException e) {
@@ -109,9 +114,9 @@ public final class PromotionRun {
                 problem = String.valueOf(cause.getMessage());
             }
             long nowNanos = clocks.nowNanos();
-            if (firstFailureNanos == null || nowNanos - attemptNanos > TARGET_OUTAGE_TIMEOUT.toNanos()) {
-                firstFailureNanos = nowNanos;
-            } else if (nowNanos - firstFailureNanos > TARGET_OUTAGE_TIMEOUT.toNanos()) {
+            if (outageStartNanos == null || nowNanos - attemptStartNanos > TARGET_OUTAGE_TIMEOUT.toNanos()) {
+                outageStartNanos = nowNanos; // an attempt that has worked for so long ends in a new outage
+            } else if (nowNanos - outageStartNanos > TARGET_OUTAGE_TIMEOUT.toNanos()) {
                 throw new SyncException("Cannot finish promoting the target after retrying for a minute: " + problem
                         + ". Do not switch the application to the target yet. Run the command again");
             }
@@ -131,26 +136,27 @@ public final class PromotionRun {
         String source = describeSource(copy, new CopyMetadata(store).read(CopyMetadata.Field.SOURCE));
         try (CopyProcesses processes = new CopyProcesses(store.connection(), keys, clocks.nanos(), progress);
                 SpoolReplayStep spools = new SpoolReplayStep(options.spools(), newSpoolReplay.get())) {
-            List<String> refusals = checkAndDrain(primaries, processes, spools, hasTargetFailed);
+            List<String> refusals = new ArrayList<>(checkAndDrain(primaries, processes, spools, hasTargetFailed));
             StandbyState state = inspect(primaries);
             Instant promotedAt = null;
-            if (refusals.isEmpty() && !options.isDryRun() && (!isRefused(state) || spools.hasSpools())) {
+            boolean mayBecomeComplete = spools.hasSpools();
+            if (refusals.isEmpty() && !options.isDryRun() && (isCompleteEnough(state) || mayBecomeComplete)) {
                 CopyParts parts = newParts(selection, /* takesOver= */ true);
                 try (LeaseKeeper lease = LeaseKeeper.start(parts.targetAccess(), parts.lease(), parts.options())) {
                     refusals.addAll(spools.apply(parts, store.connection(), options.acceptsIncomplete(), progress));
                     try (TargetNodes writer = parts.targetAccess().connect()) { // fences all processes of the copy
-                        state = inspect(writer);
-                        if (refusals.isEmpty() && !isRefused(state)) {
+                        state = inspect(writer); // only now can nobody change it
+                        if (refusals.isEmpty() && isCompleteEnough(state)) {
                             promotedAt = commit(writer, parts, source, state);
                             finish(writer, parts, lease, state);
                         }
                     }
                 }
             }
-            if (promotedAt == null && isRefused(state)) {
-                refusals.add(PromotionChecks.refuseIncomplete(options.isDryRun()
-                        && refusals.isEmpty()
-                        && (processes.backlog().isAdvancing() || spools.hasSpools())));
+            if (promotedAt == null && !isCompleteEnough(state)) {
+                boolean hasDataToApply = processes.backlog().isAdvancing() || spools.hasSpools();
+                boolean mayFinish = options.isDryRun() && refusals.isEmpty() && hasDataToApply;
+                refusals.add(PromotionChecks.refuseIncomplete(mayFinish));
             }
             List<String> warnings = PromotionChecks.warnings(target, primaries, selection);
             warnings.addAll(spools.warnings());
@@ -165,39 +171,49 @@ public final class PromotionRun {
         }
     }
 
-    /** Has the running processes apply their spools, unless something stands in the way. Returns the refusals. */
+    /** Has the running processes apply their spools, and opens those of dead ones. Returns the refusals of the first step that has any. */
     private List<String> checkAndDrain(
             TargetNodes primaries, CopyProcesses processes, SpoolReplayStep spools, boolean hasTargetFailed)
             throws RetryLaterException, InterruptedException {
-        List<String> refusals = new ArrayList<>(PromotionChecks.refuseUnwritableServers(primaries));
+        List<String> refusals = PromotionChecks.refuseUnwritableServers(primaries);
+        if (refusals.isEmpty()) {
+            refusals = checkSourceGone(primaries, processes, hasTargetFailed);
+        }
         if (!refusals.isEmpty()) {
             return refusals;
         }
-        boolean isSourceAlive = processes.inspect(hasTargetFailed);
-        if (!options.ignoresLiveSource()) {
-            refusals.addAll(
-                    isSourceAlive
-                            ? PromotionChecks.refuseLiveSource(processes)
-                            : PromotionChecks.refuseSilentProcesses(processes));
-        } else if (isSourceAlive && isRefused(inspect(primaries))) { // a drain would abort the arriving snapshot
-            refusals.add("Cannot promote the target: its full copy is incomplete, and the source is"
-                    + " still reachable. Wait for sync to finish the full copy");
-        }
-        if (refusals.isEmpty() && !options.isDryRun()) {
+        if (!options.isDryRun()) {
             processes.drain();
         }
-        if (refusals.isEmpty()) { // only now, since a process may die in its drain
-            refusals.addAll(spools.open(new TargetStore(primaries).readCopyRecord(), processes));
+        // Only now is it known which processes are dead, since one may die in its drain.
+        refusals = spools.open(new TargetStore(primaries).readCopyRecord(), processes);
+        return refusals.isEmpty() && !options.isDryRun() ? checkAfterDrain(primaries, processes) : refusals;
+    }
+
+    private List<String> checkSourceGone(TargetNodes primaries, CopyProcesses processes, boolean hasTargetFailed)
+            throws RetryLaterException, InterruptedException {
+        boolean isSourceAlive = processes.checkSourceAlive(hasTargetFailed);
+        if (!options.ignoresLiveSource()) {
+            return isSourceAlive
+                    ? PromotionChecks.refuseLiveSource(processes)
+                    : PromotionChecks.refuseSilentProcesses(processes);
         }
-        if (!refusals.isEmpty() || options.isDryRun()) {
-            return refusals;
+        if (isSourceAlive && !isCompleteEnough(inspect(primaries))) { // a drain would abort the arriving snapshot
+            return List.of("Cannot promote the target: its full copy is incomplete, and the source is"
+                    + " still reachable. Wait for sync to finish the full copy");
         }
-        refusals.addAll(PromotionChecks.refuseUnwritableServers(primaries));
+        return List.of();
+    }
+
+    /** The drain may have filled the target, and a process may have fallen silent or stalled in it. */
+    private List<String> checkAfterDrain(TargetNodes primaries, CopyProcesses processes)
+            throws RetryLaterException, InterruptedException {
+        List<String> refusals = PromotionChecks.refuseUnwritableServers(primaries);
         if (refusals.isEmpty() && !options.ignoresLiveSource()) {
-            refusals.addAll(PromotionChecks.refuseSilentProcesses(processes));
+            refusals = PromotionChecks.refuseSilentProcesses(processes);
         }
         if (refusals.isEmpty() && !options.acceptsIncomplete()) {
-            refusals.addAll(PromotionChecks.refuseUnappliedSpool(processes));
+            refusals = PromotionChecks.refuseUnappliedSpool(processes);
         }
         return refusals;
     }
@@ -225,8 +241,8 @@ public final class PromotionRun {
         return state;
     }
 
-    private boolean isRefused(StandbyState state) {
-        return !state.isComplete() && !options.acceptsIncomplete();
+    private boolean isCompleteEnough(StandbyState state) {
+        return state.isComplete() || options.acceptsIncomplete();
     }
 
     /** Finishes a promotion that was committed earlier, or only repeats its result. */
@@ -278,7 +294,7 @@ public final class PromotionRun {
         ServerConnection node = writer.recordsConnection();
         List<ShardRecord> shards = new TargetStore(writer).readCopyRecord().shards();
         SlotAssignment assignment = SlotAssignment.read(node, keys);
-        if (assignment != null) { // a killed run may have ended the assignment, and left these
+        if (assignment != null) { // a killed run may have left the members' leases behind
             node.call(parts.lease().membership().deleteLeasesCommand(assignment));
         }
         Instant now = Instant.ofEpochSecond(clocks.nowMillis() / 1_000);
@@ -325,7 +341,7 @@ public final class PromotionRun {
         return node.call("SMEMBERS", keys.suspectKeysKey()).elements().size();
     }
 
-    /** @param configuredAddress stored once the copy was live: the seeds in brackets, and the primary's name or "null" */
+    /** Formats the address that a live copy has stored: "[seeds] null" as "seeds", and "[seeds] name" as "seeds#name". */
     private static String describeSource(CopyRecord copy, @Nullable String configuredAddress) {
         if (configuredAddress != null) {
             return configuredAddress.replaceFirst("^\\[(.*)] null$", "$1").replaceFirst("^\\[(.*)] ", "$1#");
@@ -340,13 +356,13 @@ public final class PromotionRun {
                 : String.join(", ", servers);
     }
 
-    /** @param takesOver whether their lease is taken from the running processes without waiting */
+    /** Creates what a copy needs to write to the target. With {@code takesOver}, its lease is taken from the holder at once. */
     private CopyParts newParts(KeySelection selection, boolean takesOver) {
         CopyOptions copyOptions = new CopyOptions().with(next -> {
             next.selection = new KeySelection(selection.databases(), selection.filter(), selection.mapping(), keys);
             next.promotes = takesOver;
             next.allowsUnfencedTarget = true; // the copy has been accepted, and only its end is left
         });
-        return CopyParts.create(target, "", copyOptions, progress, clocks);
+        return CopyParts.create(target, /* source= */ "", copyOptions, progress, clocks);
     }
 }

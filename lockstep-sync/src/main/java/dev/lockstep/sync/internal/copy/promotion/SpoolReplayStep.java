@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
-/** The step of a promotion that applies the spool directories which the operator has named. Confined to one thread. */
+/** Applies the spools that dead processes have left in the directories that the operator has named. Confined to one thread. */
 final class SpoolReplayStep implements AutoCloseable {
 
     private static final String WITHOUT_WRITES =
@@ -30,13 +30,10 @@ final class SpoolReplayStep implements AutoCloseable {
         this.replay = replay;
     }
 
-    /**
-     * Looks for the copy's spools, and returns the refusals. A promotion cannot be undone, so each directory that cannot be
-     * used is refused.
-     */
+    /** Finds and locks the spools. A promotion cannot be undone, so it returns a refusal for each directory that cannot be used. */
     List<String> open(CopyRecord copy, CopyProcesses processes) {
         if (copy.shards().stream().allMatch(shard -> shard.isKeywise() || processes.isAnswering(shard.shardNumber()))) {
-            return List.of(); // a copy key by key has no spool
+            return List.of(); // a running process applies its own spool, and a key-by-key copy has none
         }
         if (directories.isEmpty()) {
             warnings.add("A sync process is not running. The writes that it has buffered are lost, unless the promotion"
@@ -64,12 +61,7 @@ final class SpoolReplayStep implements AutoCloseable {
         return List.of();
     }
 
-    /**
-     * Returns the refusals.
-     *
-     * @param parts holds the lease
-     * @param node the owner of slot 0
-     */
+    /** Applies what {@link #open} has found, and returns the refusals. The parts must hold the lease, and the node must own slot 0. */
     List<String> apply(CopyParts parts, ServerConnection node, boolean acceptsIncomplete, Consumer<String> progress)
             throws RetryLaterException, InterruptedException {
         if (!hasSpools) {

@@ -29,19 +29,29 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a target has of its source, by the copy's records. A promotion replaces the records with this, so that it can be repeated.
+ * How complete and how recent the target's data is, for each source shard. A promotion derives this from the copy's records, and stores it
+ * when it deletes them. A repeated run reads it to report the same result, and to do what is still pending.
  */
 record StandbyState(List<Shard> shards, Pending pending) {
 
-    /** The first step that a promotion has left to do. The names are stored. */
+    /** The first step that a promotion has left to do after it has marked the target. The names are stored. */
     enum Pending {
-        /** Some keys may have expiry times with grace. */
+        /** Take the expiry grace off the keys, which they may have unless all shards were live. */
         EXPIRY_TIMES,
+        /** Delete the remaining metadata keys. */
         CLEANUP,
         NONE
     }
 
-    private static final String UNFINISHED = "the full copy has not finished";
+    /**
+     * @param problem why the shard's data is incomplete; empty if it is complete
+     * @param isSyncedTimeValid whether the target still has all writes up to the time that the copy has stored
+     */
+    private record Verdict(String problem, boolean isLive, boolean isSyncedTimeValid) {
+        static Verdict incomplete(String problem) {
+            return new Verdict(problem, /* isLive= */ false, /* isSyncedTimeValid= */ false);
+        }
+    }
 
     private static final String TIME_FIELD = "time";
     private static final String SHARDS_FIELD = "shards";
@@ -53,48 +63,55 @@ record StandbyState(List<Shard> shards, Pending pending) {
         SlotAssignment assignment = SlotAssignment.read(store.connection(), store.metadataKeys());
         List<Shard> shards = new ArrayList<>();
         BitSet uncovered = SlotSets.all();
-        boolean isLive = true;
+        boolean areAllLive = true;
         for (ShardRecord record : store.readCopyRecord().shards()) {
             if (record.isKeywise() && record.phase() == Phase.DIVERGED) {
-                continue; // it only identifies a source shard
+                continue; // such a record only stores the replication ID of a source shard
             }
             BitSet slots = slotsOf(record, assignment);
             CopyMetadata metadata = new CopyMetadata(store, record.shardNumber());
-            ShardRecord held = record;
-            String problem = switch (record.phase()) {
-                case COPY -> UNFINISHED;
-                case DIVERGED -> "the target diverged from the source, and has not been resynced";
-                case CATCH_UP, BEHIND, LIVE -> "";
+            Verdict verdict = switch (record.phase()) {
+                case COPY -> Verdict.incomplete("the full copy has not finished");
+                case DIVERGED -> Verdict.incomplete("the target diverged from the source, and has not been resynced");
+                case CATCH_UP, BEHIND, LIVE -> checkDataIsThere(primaries, record, metadata);
             };
-            boolean isTimeValid = false;
-            try {
-                if (problem.isEmpty()) {
-                    held = new Canaries(primaries, record).check();
-                    EvictionDetector evictions = new EvictionDetector(primaries, metadata);
-                    if (metadata.read(CopyMetadata.Field.EVICTED) != null) { // or the check would write it
-                        evictions.check();
-                    }
-                    // After a restart, a server may lack writes that the stored time claims. A key-by-key copy has no
-                    // offsets that would show this, and does not wait for replicas.
-                    isTimeValid = record.isKeywise() ? evictions.knowsAllPrimaries() : held.offset() == record.offset();
-                }
-            } catch (DivergenceException e) {
-                problem = String.valueOf(e.getMessage());
-            }
-            // The keys of a shard that holds no slot yet are in the target from their former shards, whose times allow
-            // for it.
+            // A new shard is not listed until it has slots. Until then, their former shards answer for their keys.
             if (!slots.isEmpty()) {
-                shards.add(new Shard(SlotRange.of(slots), isTimeValid ? metadata.readSyncedTime() : null, problem));
+                Instant syncedUntil = verdict.isSyncedTimeValid() ? metadata.readSyncedTime() : null;
+                shards.add(new Shard(SlotRange.of(slots), syncedUntil, verdict.problem()));
             }
             uncovered.andNot(slots);
-            isLive &= problem.isEmpty() && held.phase() == Phase.LIVE;
+            areAllLive &= verdict.isLive();
         }
         if (!uncovered.isEmpty()) {
-            shards.add(new Shard(SlotRange.of(uncovered), null, "the target has no record of a full copy"));
+            shards.add(new Shard(
+                    SlotRange.of(uncovered), /* syncedUntil= */ null, "the target has no record of a full copy"));
         }
         shards.sort(Comparator.comparingInt(
                 shard -> shard.slots().isEmpty() ? -1 : shard.slots().getFirst().first()));
-        return new StandbyState(shards, isLive && uncovered.isEmpty() ? Pending.CLEANUP : Pending.EXPIRY_TIMES);
+        return new StandbyState(shards, areAllLive && uncovered.isEmpty() ? Pending.CLEANUP : Pending.EXPIRY_TIMES);
+    }
+
+    /** Checks whether the target has lost data since the record was written: by a flush, a restart or evictions. */
+    private static Verdict checkDataIsThere(TargetNodes primaries, ShardRecord record, CopyMetadata metadata)
+            throws RetryLaterException, InterruptedException {
+        try {
+            // Each server has a copy of the record beside its canaries, which is older if it has restarted from a file.
+            ShardRecord earliestCopy = new Canaries(primaries, record).check();
+            // The copy has stored the run ID and the eviction count of each primary. If it has not, check() would store
+            // them now, and an inspection must not write.
+            EvictionDetector evictions = new EvictionDetector(primaries, metadata);
+            if (metadata.read(CopyMetadata.Field.EVICTED) != null) {
+                evictions.check();
+            }
+            // A key-by-key copy has no offsets that would show lost writes, and does not wait for replicas. So its time
+            // holds only if every primary has a stored run ID, which rules out a restart and a failover.
+            boolean isSyncedTimeValid =
+                    record.isKeywise() ? evictions.knowsAllPrimaries() : earliestCopy.offset() == record.offset();
+            return new Verdict(/* problem= */ "", earliestCopy.phase() == Phase.LIVE, isSyncedTimeValid);
+        } catch (DivergenceException e) { // a canary is missing, or keys were evicted
+            return Verdict.incomplete(String.valueOf(e.getMessage()));
+        }
     }
 
     /** A key-by-key copy has one record for all slots of a process. */
@@ -116,7 +133,7 @@ record StandbyState(List<Shard> shards, Pending pending) {
         return shards.stream().allMatch(Shard::isComplete);
     }
 
-    /** Each shard is a line with its slots, its time and its problem. */
+    /** Stores this state in a hash, with the time of its mark. Each shard is a line "slots time problem"; the last two may be empty. */
     RespCommand writeCommand(MetadataKeys keys, CutOverMark mark) {
         String lines = shards.stream()
                 .map(shard -> ShardRecord.formatRanges(shard.slots()) + " "
