@@ -37,13 +37,14 @@ import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
 /**
- * Turns each unit of a replication stream into an {@code ApplyPlan}: the steps that reproduce the unit at a target, which may differ from
- * the source in version and sharding. The planner drops the keys that the user has not selected, adapts commands to the target's version,
- * and groups them by slot. For a cluster, {@code MSET a 1 b 2} thus becomes one MSET per slot. Each planned command has an expected reply;
- * any other reply shows that the target's data differs. Confined to one thread.
+ * Turns each unit (one command or one transaction) of a replication stream into an {@code ApplyPlan}: the steps that reproduce it at a
+ * target, which may differ from the source in version and sharding. The planner drops the keys that the user has not selected, adapts
+ * commands to the target's version, and groups them by slot. For a cluster, {@code MSET a 1 b 2} thus becomes one MSET per slot. Each
+ * planned command has an expected reply; any other reply shows that the target's data differs. Confined to one thread.
  *
- * <p>If the source is itself the target of another (<em>upstream</em>) copy, that copy's metadata keys appear in the stream. They are not
- * copied.
+ * <p>If the source is itself the target of another (<em>upstream</em>) copy, the stream has that copy's metadata keys, which are dropped.
+ * The upstream copy also builds large values and the inputs of cross-slot commands under metadata keys. A command that turns those into a
+ * user's key therefore cannot be replayed, and that key is read from the source again instead.
  */
 public final class ApplyPlanner {
 
@@ -56,8 +57,13 @@ public final class ApplyPlanner {
 
     private static final byte[] METADATA_PREFIX = MetadataKeys.prefixBytes();
     private static final int XCLAIM_FIRST_ID_INDEX = 5;
+    private static final int RESTORE_PAYLOAD_INDEX = 3;
+    private static final String NO_ADVICE = "";
 
-    /** Which side is older than Redis 7.0, whose XCLAIM keeps a deleted entry pending. Later versions drop the entry. */
+    /**
+     * Which side is older than Redis 7.0, whose XCLAIM keeps a deleted entry pending while later versions drop it. The two sides may thus
+     * diverge, so the reply to XCLAIM is checked.
+     */
     public enum LegacyXclaim {
         NEITHER,
         /** An empty reply of the target reveals that it has dropped an entry that the source kept. */
@@ -96,7 +102,7 @@ public final class ApplyPlanner {
         delaysExpiry = enabled;
     }
 
-    /** Registers additional metadata keys that must stay in database 0 after a SWAPDB. */
+    /** The copy's metadata keys must stay in database 0, so they are moved back after a SWAPDB. This adds more such keys. */
     public void keepInDatabaseZero(Supplier<List<String>> keys) {
         extraMetadataKeys = keys;
     }
@@ -122,8 +128,7 @@ public final class ApplyPlanner {
         if (unit.endOffset() > lastArrival.endOffset()) {
             lastArrival = arrivals.apply(unit.endOffset());
         }
-        // The arrival time approximates when the source ran the unit. It is the base for making relative expiry times
-        // absolute.
+        // Relative expiry times are made absolute from when the source ran the unit, which is about when it arrived.
         long sentAtMillis = lastArrival.arrivalMillis().orElseGet(wallClockMillis);
         return new PlanBuilder(unit, unknownCommands).build(sentAtMillis);
     }
@@ -148,10 +153,8 @@ public final class ApplyPlanner {
 
         private boolean isMapMutable;
 
-        // State of the command being planned.
+        /** The database of the command being planned. */
         private int database;
-        /** Whether the filter has reduced an SMOVE to an SADD, which may correctly reply that it added nothing. */
-        private boolean mayExistAlready;
 
         PlanBuilder(ReplicationUnit unit, UnknownCommandHandler unknownCommands) {
             this.unit = unit;
@@ -161,7 +164,7 @@ public final class ApplyPlanner {
         ApplyPlan build(long sentAtMillis) throws RetryLaterException, InterruptedException {
             for (int i = 0; i < unit.commandCount(); i++) {
                 database = unit.database(i);
-                if (!unlinksForUpstreamValue(i)) { // else the old value stays until the key is copied again
+                if (!unlinksForUpstreamValue(i)) {
                     addCommand(unit.command(i), sentAtMillis);
                 }
             }
@@ -173,25 +176,26 @@ public final class ApplyPlanner {
                 throws RetryLaterException, InterruptedException {
             if (renamesFromMetadataKey(command) || computesFromMetadataKeys(command)) {
                 String reason = command.name() + " reads from one of Lockstep's metadata keys, which are not copied";
-                recopyKeysOrStop(command, reason, "");
+                recopyKeysOrStop(command, reason, NO_ADVICE);
                 return;
             }
             switch (CommandFilter.filter(command, database, selection)) {
-                case CommandFilter.Send send -> {
-                    mayExistAlready = send.mayExistAlready();
-                    addEffect(adapter.effectOf(send.args(), database, sentAtMillis));
-                }
+                case CommandFilter.Send send ->
+                    addEffect(adapter.effectOf(send.args(), database, sentAtMillis), send.mayExistAlready());
                 case CommandFilter.Recopy recopy -> {
                     String reason = command.name() + " uses both a copied and an excluded key. Change the key and"
                             + " database filters so that both keys are copied, or both are excluded";
-                    recopyKeysOrStop(recopy.args(), reason, "");
+                    recopyKeysOrStop(recopy.args(), reason, NO_ADVICE);
                 }
-                case CommandFilter.Refused refused -> throw streamStopped(refused.reason(), "");
+                case CommandFilter.Refused refused -> throw streamStopped(refused.reason(), NO_ADVICE);
                 case CommandFilter.Dropped _ -> {}
             }
         }
 
-        /** Whether this is the UNLINK with which {@link LargeValueWriter} in an upstream copy begins to publish a value. */
+        /**
+         * Whether this is the first command of an upstream copy's {@code UNLINK key, ..., RENAME temporaryKey key}. That UNLINK is skipped,
+         * so that the old value stays until the key has been read again.
+         */
         private boolean unlinksForUpstreamValue(int index) {
             RespCommand unlink = unit.command(index);
             if (unlink.argCount() != 2 || !unlink.argEquals(0, "UNLINK")) {
@@ -206,10 +210,7 @@ public final class ApplyPlanner {
             return false;
         }
 
-        /**
-         * Whether an upstream copy renames a large value into place. It built the value under a metadata key, so those commands were not
-         * copied.
-         */
+        /** Whether an upstream copy renames a large value from its temporary metadata key to a selected key. */
         private boolean renamesFromMetadataKey(RespCommand args) {
             return args.argCount() == 3
                     && args.argStartsWith(1, METADATA_PREFIX)
@@ -232,9 +233,11 @@ public final class ApplyPlanner {
                             .anyMatch(keyIndex -> args.argStartsWith(keyIndex, METADATA_PREFIX));
         }
 
-        private void addEffect(CommandEffect effect) throws RetryLaterException, InterruptedException {
+        /** @param mayExistAlready whether the filter has reduced an SMOVE to an SADD, which may correctly reply that it added nothing */
+        private void addEffect(CommandEffect effect, boolean mayExistAlready)
+                throws RetryLaterException, InterruptedException {
             switch (effect) {
-                case CommandEffect.SingleSlot(SlotCommand command) -> addSingle(command);
+                case CommandEffect.SingleSlot(SlotCommand command) -> addSingle(command, mayExistAlready);
                 case CommandEffect.Split(List<SlotCommand> commands) ->
                     commands.forEach(command -> add(command, command.expectedReply()));
                 case CommandEffect.SwapDatabases swap -> addSwap(swap);
@@ -252,11 +255,10 @@ public final class ApplyPlanner {
             }
         }
 
-        private void addSingle(SlotCommand command) {
+        private void addSingle(SlotCommand command, boolean mayExistAlready) {
             if (legacyXclaim != LegacyXclaim.NEITHER && command.type() == ReplicatedCommand.XCLAIM) {
-                add(
-                        legacyXclaim == LegacyXclaim.TARGET_ONLY ? withoutJustId(command) : command,
-                        ExpectedReply.NON_EMPTY);
+                SlotCommand claim = legacyXclaim == LegacyXclaim.TARGET_ONLY ? withoutJustId(command) : command;
+                add(claim, ExpectedReply.NON_EMPTY);
             } else {
                 add(command, mayExistAlready ? ExpectedReply.ANY : command.expectedReply());
             }
@@ -272,15 +274,25 @@ public final class ApplyPlanner {
             return new SlotCommand(claim.type(), RespCommand.of(kept), claim.slot());
         }
 
+        /** Swaps the databases, and moves this copy's metadata keys back to database 0. */
         private void addSwap(CommandEffect.SwapDatabases swap) {
-            // A copy has a name if it shares the target with other copies, whose keys a SWAPDB would move too. The
-            // exception leads to a new full copy.
+            // A named copy shares the target with other copies, whose keys a SWAPDB would move too. The exception leads
+            // to a new full copy.
             if (selection.metadataKeys().isNamed() && swap.first() != swap.second()) {
                 throw new DivergenceException(
                         "the source ran SWAPDB, which cannot be replayed because other syncs share the target");
             }
             // SWAPDB exists only outside a cluster, where everything counts as slot 0.
-            addSwapCommands(commandsOf(0), swap);
+            List<TargetCommand> commands = mutableCommandsOf(0);
+            commands.add(TargetCommand.withAnyReply(/* database= */ 0, swap.args()));
+            if (swap.first() != swap.second() && (swap.first() == 0 || swap.second() == 0)) {
+                int otherDatabase = Math.max(swap.first(), swap.second());
+                List<String> keys = new ArrayList<>(selection.metadataKeys().persistentUnshardedKeys());
+                keys.addAll(extraMetadataKeys.get());
+                for (String key : keys) {
+                    commands.add(TargetCommand.withAnyReply(otherDatabase, RespCommand.of("MOVE", key, "0")));
+                }
+            }
         }
 
         private void addCrossSlot(CommandEffect.CrossSlot effect) {
@@ -288,6 +300,7 @@ public final class ApplyPlanner {
             steps.add(new ApplyPlan.Step.CrossSlot(effect, database));
         }
 
+        /** For a command that cannot be replayed: has its keys read from the source again, or stops the copy if that is not possible. */
         private void recopyKeysOrStop(RespCommand command, String reason, String syncAdvice)
                 throws RetryLaterException, InterruptedException {
             if (!unknownCommands.tryHandle(database, command)) {
@@ -303,7 +316,7 @@ public final class ApplyPlanner {
             }
         }
 
-        private List<TargetCommand> commandsOf(int slot) {
+        private List<TargetCommand> mutableCommandsOf(int slot) {
             if (!isMapMutable) {
                 commandsBySlot = new LinkedHashMap<>(commandsBySlot);
                 commandsBySlot.replaceAll((_, commands) -> new ArrayList<>(commands));
@@ -320,11 +333,13 @@ public final class ApplyPlanner {
                     reason);
         }
 
+        /** Adds a command to the current step, with its payload converted and its expiry time delayed as needed. */
         private void add(SlotCommand command, ExpectedReply expected) {
             if (database >= target.databaseCount()) {
                 throw new OperatorNeededException("Cannot apply a write to database " + database + ": "
                         + TargetCapabilities.missingDatabaseText(target.sharded(), target.databaseCount()));
             }
+            // An upstream copy's bookkeeping is dropped.
             if (database == 0 && writesMetadataKey(command)) {
                 return;
             }
@@ -337,7 +352,7 @@ public final class ApplyPlanner {
             if (commandsBySlot.isEmpty()) {
                 commandsBySlot = Collections.singletonMap(command.slot(), List.of(planned));
             } else {
-                commandsOf(command.slot()).add(planned);
+                mutableCommandsOf(command.slot()).add(planned);
             }
         }
     }
@@ -345,12 +360,13 @@ public final class ApplyPlanner {
     /** The same RESTORE with a payload that the target accepts. */
     @SuppressWarnings("ReferenceEquality")
     private SlotCommand withConvertedPayload(SlotCommand command) {
-        byte[] payload = command.args().bytes(3);
+        byte[] payload = command.args().bytes(RESTORE_PAYLOAD_INDEX);
         byte[] key = command.args().bytes(1);
         byte[] converted = convertPayload(payload, "the key '" + KeyText.abbreviate(Staging.finalNameOf(key)) + "'");
         return converted == payload
                 ? command
-                : new SlotCommand(command.type(), command.args().withArg(3, converted), command.slot());
+                : new SlotCommand(
+                        command.type(), command.args().withArg(RESTORE_PAYLOAD_INDEX, converted), command.slot());
     }
 
     private CommandEffect.Functions withConvertedPayload(CommandEffect.Functions functions) {
@@ -378,18 +394,5 @@ public final class ApplyPlanner {
             }
         }
         return false;
-    }
-
-    /** Swaps the databases, and moves this copy's metadata keys back to database 0. */
-    private void addSwapCommands(List<TargetCommand> commands, CommandEffect.SwapDatabases swap) {
-        commands.add(TargetCommand.withAnyReply(0, swap.args()));
-        if (swap.first() != swap.second() && (swap.first() == 0 || swap.second() == 0)) {
-            int otherDatabase = Math.max(swap.first(), swap.second());
-            List<String> keys = new ArrayList<>(selection.metadataKeys().persistentUnshardedKeys());
-            keys.addAll(extraMetadataKeys.get());
-            for (String key : keys) {
-                commands.add(TargetCommand.withAnyReply(otherDatabase, RespCommand.of("MOVE", key, "0")));
-            }
-        }
     }
 }

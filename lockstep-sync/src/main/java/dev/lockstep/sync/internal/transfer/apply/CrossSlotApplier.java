@@ -64,7 +64,7 @@ public final class CrossSlotApplier {
     private final TargetNodes primaries;
     private final Supplier<BitSet> sourceSlots;
     private final KeySelection selection;
-    /** Runs before a command changes a function library, which no snapshot may then have. */
+    /** Runs before a function library is changed, so that it is not later removed for missing from the snapshots. */
     private final Runnable onLibraryChange;
 
     /** @param sourceSlots supplies the current slots of the source shard */
@@ -96,10 +96,18 @@ public final class CrossSlotApplier {
 
     private void changeLibraries(CommandEffect.Functions functions) throws RetryLaterException, InterruptedException {
         // If several copies share the target, none may replace or remove the libraries of another.
-        if (SharedLibraries.shouldForward(primaries, functions.args())) {
-            onLibraryChange.run();
-            for (TargetNode primary : primaries.all()) {
-                applyFunctionCommand(functions, primary);
+        if (!SharedLibraries.prepareToForward(primaries, functions.args())) {
+            return;
+        }
+        onLibraryChange.run();
+        for (TargetNode primary : primaries.all()) {
+            try {
+                primary.connection().call(functions.args());
+            } catch (OperatorNeededException e) {
+                // A FUNCTION DELETE may fail because the same command from another source shard came first.
+                if (!functions.mayFail()) {
+                    throw e;
+                }
             }
         }
     }
@@ -125,7 +133,7 @@ public final class CrossSlotApplier {
         }
     }
 
-    /** Applies a RENAME or COPY across slots. */
+    /** Applies a RENAME or COPY across slots: the first part restores the value under its new name, the second deletes the old key. */
     private void relocate(CommandEffect.Relocation relocation, int database, PartCommitter committer)
             throws RetryLaterException, InterruptedException {
         CommandEffect.SlotKey from = relocation.from();
@@ -141,6 +149,7 @@ public final class CrossSlotApplier {
             if (value == null) {
                 throw new KeyDiffersException("the key to rename or copy does not exist on the target");
             }
+            // The DB option of a COPY, or -1 to stay in the same database.
             int otherDatabase = relocation.keepsSource()
                     ? EffectDecision.destinationDatabaseOf(
                             ReplicatedCommand.COPY, relocation.keyedCommand().args())
@@ -154,7 +163,7 @@ public final class CrossSlotApplier {
         }
     }
 
-    /** Moves one element between two collections, as LMOVE does. */
+    /** Applies an LMOVE or SMOVE across slots: the first part adds the element to the destination, the second removes it at the origin. */
     private void transfer(CommandEffect.Transfer transfer, int database, PartCommitter committer)
             throws RetryLaterException, InterruptedException {
         if (committer.beginNextPart(transfer.toSlot())) {
@@ -187,17 +196,18 @@ public final class CrossSlotApplier {
         if (!committer.beginNextPart(computation.slot())) {
             return;
         }
-        List<TargetCommand> commands = new ArrayList<>();
-        List<TargetCommand> removals = new ArrayList<>();
-        Map<Integer, byte[]> tempKeysByIndex = new HashMap<>();
         RespCommand args = computation.args();
-        List<CompletableFuture<Reply>> dumps = new ArrayList<>();
         computation.keysInOtherSlots().forEach(keyIndex -> requireNotApplied(committer, args.slot(keyIndex)));
+        List<CompletableFuture<Reply>> dumps = new ArrayList<>();
         primaries.selectDatabase(database);
         for (int keyIndex : computation.keysInOtherSlots()) {
             dumps.add(connectionFor(args.slot(keyIndex)).send(RespCommand.dump(args.bytes(keyIndex))));
         }
         primaries.resetDatabase(database);
+        // One transaction restores the inputs under temporary keys, runs the command, and deletes those keys.
+        List<TargetCommand> commands = new ArrayList<>();
+        List<TargetCommand> removals = new ArrayList<>();
+        Map<Integer, byte[]> tempKeysByIndex = new HashMap<>();
         for (int i = 0; i < dumps.size(); i++) {
             int keyIndex = computation.keysInOtherSlots().get(i);
             byte[] tempKey = ascii(primaries.metadataKeys().checkpointKey(computation.slot()) + ":copy:" + keyIndex);
@@ -216,23 +226,11 @@ public final class CrossSlotApplier {
         committer.commit(computation.slot(), commands);
     }
 
-    private void applyFunctionCommand(CommandEffect.Functions functions, TargetNode primary)
-            throws RetryLaterException, InterruptedException {
-        try {
-            primary.connection().call(functions.args());
-        } catch (OperatorNeededException e) {
-            // A FUNCTION DELETE may fail because the same command from another source shard came first.
-            if (!functions.mayFail()) {
-                throw e;
-            }
-        }
-    }
-
     private ServerConnection connectionFor(int slot) {
         return primaries.nodeOf(slot).connection();
     }
 
-    /** The nodes of a target may run different releases, so one may misread another's payload. */
+    /** Converts a DUMP payload of one node to the format that all nodes accept, since they may run different releases. */
     private byte[] forOtherNode(DatabaseKey key, byte[] payload) {
         try {
             return DumpPayload.forTarget(payload, primaries.format(), Set.of(), _ -> {});

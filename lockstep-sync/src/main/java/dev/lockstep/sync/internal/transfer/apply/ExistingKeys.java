@@ -67,8 +67,8 @@ public final class ExistingKeys {
         return counter;
     }
 
+    /** Deletes the selected keys ({@code --existing replace}). */
     public void remove() throws RetryLaterException, InterruptedException {
-
         new TargetSweep(primaries, SlotSets.all(), targetAccess.selection()).deleteAll(Databases.ALL);
     }
 
@@ -82,8 +82,8 @@ public final class ExistingKeys {
         if (counter.example != null) {
             throw new SyncException("The target already has " + counter.describeCount()
                     + (counter.keys == 1 ? " key that was " : " keys that were ") + operation.origin
-                    + (counter.keys == 1 ? ": '" : ", such as '") + counter.example + "' (database " + counter.database
-                    + "). Nothing was changed. " + operation.advice
+                    + (counter.keys == 1 ? ": '" : ", such as '") + counter.example + "' (database "
+                    + counter.exampleDatabase + "). Nothing was changed. " + operation.advice
                     + (targetAccess.selection().isAll()
                             ? "To overwrite the target, use --existing replace (deletes keys that are not in the source)"
                                     + " or --existing wipe (deletes all keys first)"
@@ -109,7 +109,7 @@ public final class ExistingKeys {
     private static final class KeyCounter implements TargetKeyScan.PageHandler {
         private long keys;
         private @Nullable String example;
-        private int database;
+        private int exampleDatabase;
         /** Whether the scan found keys under the temporary names that a load uses while it builds them. They are not counted. */
         private boolean hasStagedKeys;
 
@@ -118,14 +118,14 @@ public final class ExistingKeys {
         }
 
         @Override
-        public void onPage(TargetNode primary, int pageDatabase, List<byte[]> scannedKeys) {
+        public void onPage(TargetNode primary, int database, List<byte[]> scannedKeys) {
             List<byte[]> page = scannedKeys.stream()
                     .filter(key -> Staging.kindOf(key) == null)
                     .toList();
             hasStagedKeys |= page.size() < scannedKeys.size();
             if (example == null && !page.isEmpty()) {
                 example = KeyText.abbreviate(page.getFirst());
-                database = pageDatabase;
+                exampleDatabase = database;
             }
             keys += page.size();
         }
@@ -181,35 +181,41 @@ public final class ExistingKeys {
     }
 
     /**
-     * Runs FLUSHALL on each primary. The same transaction recreates the keys that entitle this process to write: its lease and its fencing
-     * keys. Falls back to scanning and deleting if FLUSHALL is refused.
+     * Runs FLUSHALL on each primary. That also deletes the lease and the permits, without which this process may not write, so the same
+     * transaction recreates them. Falls back to scanning and deleting if FLUSHALL is refused.
      */
     private void flush() throws RetryLaterException, InterruptedException {
         for (TargetNode primary : primaries.all()) {
-            ServerConnection node = primary.connection();
-            List<RespCommand> restoreCommands =
-                    new ArrayList<>(targetAccess.fence().restoreCommands(primaries, primary));
-            // The lease is stored in slot 0.
-            if (primaries.owns(primary, 0)) {
-                restoreCommands.addAll(lease.restoreCommands()); // or another process could take the target now
-            }
-            CompletableFuture<Reply> multiReply = node.send(RespCommand.MULTI);
-            CompletableFuture<Reply> flushReply = node.send(FLUSHALL);
-            List<CompletableFuture<Reply>> restoreReplies =
-                    restoreCommands.stream().map(node::send).toList();
-            CompletableFuture<Reply> execReply = node.send(RespCommand.EXEC);
-            node.await(multiReply, RespCommand.MULTI);
-            if (node.awaitOrError(flushReply, FLUSHALL) instanceof Reply.Failure failure && !failure.isTransient()) {
-                // FLUSHALL is renamed or not permitted, so the server discards the transaction.
-                node.awaitOrError(execReply, RespCommand.EXEC);
+            if (!tryFlush(primary)) {
                 new TargetSweep(primaries, SlotSets.all(), KeySelection.ALL).deleteAll(Databases.ALL);
                 return;
             }
-            node.await(flushReply, FLUSHALL);
-            for (CompletableFuture<Reply> each : restoreReplies) {
-                node.await(each, RespCommand.of("SET"));
-            }
-            node.await(execReply, RespCommand.EXEC);
         }
+    }
+
+    /** Returns false if FLUSHALL is renamed or not permitted, in which case the server discards the transaction. */
+    private boolean tryFlush(TargetNode primary) throws RetryLaterException, InterruptedException {
+        ServerConnection node = primary.connection();
+        List<RespCommand> restoreCommands = new ArrayList<>(targetAccess.fence().restoreCommands(primaries, primary));
+        // The lease is stored in slot 0.
+        if (primaries.owns(primary, 0)) {
+            restoreCommands.addAll(lease.restoreCommands()); // or another process could take the target now
+        }
+        CompletableFuture<Reply> multiReply = node.send(RespCommand.MULTI);
+        CompletableFuture<Reply> flushReply = node.send(FLUSHALL);
+        List<CompletableFuture<Reply>> restoreReplies =
+                restoreCommands.stream().map(node::send).toList();
+        CompletableFuture<Reply> execReply = node.send(RespCommand.EXEC);
+        node.await(multiReply, RespCommand.MULTI);
+        if (node.awaitOrError(flushReply, FLUSHALL) instanceof Reply.Failure failure && !failure.isTransient()) {
+            node.awaitOrError(execReply, RespCommand.EXEC);
+            return false;
+        }
+        node.await(flushReply, FLUSHALL);
+        for (CompletableFuture<Reply> each : restoreReplies) {
+            node.await(each, RespCommand.of("SET"));
+        }
+        node.await(execReply, RespCommand.EXEC);
+        return true;
     }
 }

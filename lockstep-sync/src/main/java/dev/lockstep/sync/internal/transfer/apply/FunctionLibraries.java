@@ -17,9 +17,8 @@ import org.slf4j.LoggerFactory;
 
 /** Collects the function libraries in the source shards' snapshots, and removes those that only the target has. Thread-safe. */
 public final class FunctionLibraries {
-    /* Every primary of a deployment has all libraries, and each source shard sends its own copy. So nothing is
-     * removed until all snapshots have been read. Nothing is removed after a stream has changed a library either,
-     * because no snapshot may have that one. */
+    /* Each shard's snapshot has its own set of libraries, so nothing is removed until all snapshots have been read. Once a replication
+     * stream has changed a library, nothing is removed at all, since that library may be newer than all snapshots. */
 
     private static final Logger LOG = LoggerFactory.getLogger(FunctionLibraries.class);
     private static final Pattern NAME = Pattern.compile("\\A#!\\S+[^\\n]*?[ \\t]name=(\\S+)", Pattern.CASE_INSENSITIVE);
@@ -28,7 +27,7 @@ public final class FunctionLibraries {
     private Set<Integer> shardNumbers = Set.of();
     private boolean changedByStream;
 
-    /** The source shards that are copied from now on. */
+    /** Starts a new collection, which is complete when each of these source shards has reported its snapshot. */
     public synchronized void expectShards(Set<Integer> numbers) {
         namesByShard.clear();
         changedByStream = false;
@@ -65,9 +64,9 @@ public final class FunctionLibraries {
     }
 
     /**
-     * Records the libraries that were copied from a shard's snapshot, and removes those that no shard has.
+     * Records the libraries of a shard's snapshot. After the last shard, removes from the target's nodes those that no shard has.
      *
-     * @param names contains null if a name is unknown
+     * @param names contains null for a library whose name cannot be read; the shard then does not count, and nothing is removed
      */
     public synchronized void onSnapshotCopied(
             int shardNumber, Set<@Nullable String> names, Iterable<ServerConnection> nodes)

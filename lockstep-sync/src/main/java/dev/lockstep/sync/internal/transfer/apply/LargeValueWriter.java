@@ -45,14 +45,13 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LargeValueWriter {
     /* The value is built piece by piece under a temporary key in the same slot and then renamed, so no reader sees a partial value. Each
-     * source slot has one temporary key, which a lock guards.
+     * source slot has one temporary key, which a lock guards. While that key exists, a registry hash in slot 0 lists it, so that it can be
+     * deleted after a crash. A retry alone would leave it behind if the source has deleted the value meanwhile.
      *
-     * While the temporary key exists, it is listed in a registry hash in slot 0, so that it can be deleted after a crash. A retry would not
-     * remove it if the source has deleted the value meanwhile.
-     *
-     * Pieces need more permissions and memory than RESTORE. So a value that fits into one payload falls back to that, with a warning. */
+     * Pieces need more permissions and memory than RESTORE. If they fail and the value fits into one payload, this class warns and returns
+     * false, and the caller sends a blocking RESTORE after all. */
 
-    /** The minimum that a server accepts for either setting. */
+    /** The lowest possible {@code proto-max-bulk-len} and {@code client-query-buffer-limit}. A shorter payload always fits. */
     private static final long MIN_LIMIT_BYTES = 1 << 20;
 
     private static final int RESTORE_PAYLOAD_INDEX = 3;
@@ -61,8 +60,8 @@ public final class LargeValueWriter {
     private static final int MAX_LAZY_FREE_POLLS = 500;
 
     /**
-     * An extra element without a TTL, which a value with expiring elements has until it is renamed. The length of such a value cannot
-     * reveal an eviction, but the loss of this element does.
+     * Shows whether a partial value was evicted. Usually its length does, but not if its elements expire. Such a value gets this extra
+     * element, without a TTL, until it is renamed.
      */
     private static final byte[] MARKER = ascii("lockstep:incomplete:6f1d0c52b7e94a38");
 
@@ -82,21 +81,20 @@ public final class LargeValueWriter {
     private final IntFunction<Lock> locks;
     private final Consumer<String> warnings;
 
-    /** Renames a complete value into place. */
     interface Publisher {
-        /** Runs the commands in one transaction, and waits for it. */
+        /** Runs the commands that rename a complete value into place, in one transaction, and waits for it. */
         void publish(List<RespCommand> commands) throws RetryLaterException, InterruptedException;
     }
 
     /**
-     * A key to set, whatever it was before.
+     * A large value, and the key that it overwrites.
      *
      * @param expireAtMillis milliseconds since 1970; negative if it does not expire
-     * @param mayWriteWhole whether one RESTORE remains possible
+     * @param mayWriteWhole whether the caller can fall back to one RESTORE
      */
     record Write(DatabaseKey key, ConvertedValue value, long expireAtMillis, boolean mayWriteWhole) {}
 
-    /** For a caller that builds no values. */
+    /** For a caller that only checks sizes or removes leftovers. */
     public LargeValueWriter(SlotRouting routing, KeySelection selection) {
         this(routing, selection, slot -> new ReentrantLock(), _ -> {});
     }
@@ -148,11 +146,11 @@ public final class LargeValueWriter {
     }
 
     /**
-     * Returns the write that should take the place of a command; null unless that is a large RESTORE. A RESTORE must have an absolute
-     * expiry time, and a payload in the target's format.
+     * If the command is a RESTORE that is too long or too slow for the target, returns it as a write for {@code tryPut}; otherwise null.
+     * The RESTORE must have an absolute expiry time, and a payload in the target's format.
      */
     @Nullable
-    Write insteadOf(int database, RespCommand command, RdbFormat format)
+    Write asLargeWrite(int database, RespCommand command, RdbFormat format)
             throws RetryLaterException, InterruptedException {
         if (!DumpPayload.mayBeSlowToRestore(command.totalBytes()) || !command.argEquals(0, "RESTORE")) {
             return null;
@@ -161,7 +159,7 @@ public final class LargeValueWriter {
         boolean fits = fitsInOnePayload(routing.nodeOf(command.slot(1)), payload.remaining());
         try {
             ConvertedValue value = DumpPayload.view(payload, format);
-            long expireAtMillis = command.number(2) > 0 ? command.number(2) : -1;
+            long expireAtMillis = command.number(2) > 0 ? command.number(2) : -1; // RESTORE has 0 for no expiry
             return fits && value.slowRestoreBytes() == 0
                     ? null
                     : new Write(DatabaseKey.of(database, command.bytes(1)), value, expireAtMillis, fits);
@@ -199,13 +197,13 @@ public final class LargeValueWriter {
         return limitBytes;
     }
 
-    /** As the other overload, with a transaction of its own. */
-    boolean put(Write write, ValueProgress progress) throws IOException, RetryLaterException, InterruptedException {
+    /** Builds a value, and renames it into place in a transaction of its own. Returns false if the caller must send a RESTORE instead. */
+    boolean tryPut(Write write, ValueProgress progress) throws IOException, RetryLaterException, InterruptedException {
         AtomicBoolean isRenamed = new AtomicBoolean();
-        boolean isBuilt = put(write, progress, commands -> isRenamed.set(rename(write.key(), commands)));
+        boolean isBuilt = tryPut(write, progress, commands -> isRenamed.set(rename(write.key(), commands)));
         if (isBuilt && !isRenamed.get()) {
             TargetNode primary = routing.nodeOf(KeySlot.of(write.key().name()));
-            fallBackOrThrow(write, valueLost(primary));
+            warnOfFallbackOrThrow(write, valueLost(primary));
         }
         return isRenamed.get();
     }
@@ -216,7 +214,7 @@ public final class LargeValueWriter {
      * @return false if the caller must send a RESTORE after all
      * @throws OperatorNeededException if the value can be written in neither way
      */
-    boolean put(Write write, ValueProgress progress, Publisher publisher)
+    boolean tryPut(Write write, ValueProgress progress, Publisher publisher)
             throws IOException, RetryLaterException, InterruptedException {
         byte[] key = write.key().bytes();
         TempKey tempKey = TempKey.of(write.key().database(), key, selection);
@@ -254,7 +252,7 @@ public final class LargeValueWriter {
             commands.add(RespCommand.of(ascii(removal), tempName, MARKER));
         }
         if (write.expireAtMillis() >= 0) {
-            // After the RENAME it would look like the renewal of a key that had expired, which causes a repair.
+            // After the RENAME, a PEXPIREAT would look like the renewal of an expired key, which causes a repair.
             commands.add(RespCommand.of(ascii("PEXPIREAT"), tempName, ascii(write.expireAtMillis())));
         }
         commands.add(RespCommand.of(ascii("RENAME"), tempName, key));
@@ -278,13 +276,15 @@ public final class LargeValueWriter {
         if (maxBytes == 0) {
             return null;
         }
-        // A target that evicts reports no error, so the estimate has a margin.
-        long valueBytes = write.value().slowRestoreBytes() * 5 / 4;
+        // Pieces need room for the value, and grow the replication backlog. A target that evicts reports no error, so
+        // the estimate has a margin of a quarter.
+        long valueMemoryBytes = write.value().slowRestoreBytes() * 5 / 4;
         long backlogBytes =
                 Math.min(facts.unallocatedBacklogBytes(), write.value().estimatedPieceBytes());
-        if (usedBytes + valueBytes + backlogBytes <= maxBytes) {
+        if (usedBytes + valueMemoryBytes + backlogBytes <= maxBytes) {
             return null;
         }
+        // Memory is short. A RESTORE needs less if it grows the backlog less, or if it frees an old value first.
         if (backlogBytes > write.value().length()) {
             return BACKLOG_OBSTACLE;
         }
@@ -302,6 +302,7 @@ public final class LargeValueWriter {
                 "Writing a large collection with a single blocking RESTORE instead of in chunks, because " + reason);
     }
 
+    /** Builds the value under its temporary key. Returns false, with that key removed, if the caller must send a RESTORE instead. */
     private boolean tryBuild(TempKey tempKey, Write write, ValueProgress progress)
             throws IOException, RetryLaterException, InterruptedException {
         TargetNode primary = routing.nodeOf(tempKey.slot());
@@ -316,7 +317,7 @@ public final class LargeValueWriter {
             build(primary, tempName, write.value(), limitBytes, progress);
         } catch (OperatorNeededException e) {
             abandon(tempKey);
-            fallBackOrThrow(write, e);
+            warnOfFallbackOrThrow(write, e);
             return false;
         } catch (RetryLaterException e) {
             if (e.code() != ErrorCode.OOM) {
@@ -334,7 +335,7 @@ public final class LargeValueWriter {
         return true;
     }
 
-    private void fallBackOrThrow(Write write, OperatorNeededException failure) {
+    private void warnOfFallbackOrThrow(Write write, OperatorNeededException failure) {
         if (!write.mayWriteWhole() || failure.getCause() instanceof RdbDamageException) {
             throw SnapshotInspector.errorForKey(
                     write.key().database(), write.key().bytes(), failure);
@@ -354,7 +355,7 @@ public final class LargeValueWriter {
         }
     }
 
-    /** Passes the commands that {@code put} needs to a sink that checks them, and writes nothing. */
+    /** Passes the commands that {@code tryPut} needs to a sink that checks them, and writes nothing. */
     void dryRun(int database, byte[] key, ConvertedValue value, DryRunSink sink)
             throws IOException, RetryLaterException, InterruptedException {
         TempKey tempKey = TempKey.of(database, key, selection);
@@ -381,27 +382,31 @@ public final class LargeValueWriter {
             throws IOException, RetryLaterException, InterruptedException {
         ServerConnection node = primary.connection();
         if (value.mayHaveExpiringElements()) {
-            node.call(addMarker(tempName, value));
+            addMarker(node, tempName, value);
         }
         PieceSender sender = new PieceSender(primary, admission, value, progress);
         long elements = value.buildByCommands(tempName, limitBytes, sender);
         sender.drain();
-        // If the last piece has filled the server, it refuses this transaction, as it would that of the RENAME.
+        // The length is read in a transaction, which a full server refuses now rather than at the RENAME.
         RespCommand length = RespCommand.of(ascii(lengthCommand(value)), tempName);
         List<Reply> replies = node.callAll(List.of(RespCommand.MULTI, length, RespCommand.EXEC));
         node.throwIfTransient(replies.get(1), length);
-        // After an eviction or a flush, the remaining pieces have made a new key.
-        if ((replies.get(2) instanceof Reply.Many results && results.element(0).number(elements) < elements)
-                || (value.mayHaveExpiringElements()
-                        && node.call(addMarker(tempName, value)).number(0) > 0)) {
+        // If the key was evicted or flushed on the way, the remaining pieces have made a new key, with fewer elements
+        // and without the marker.
+        boolean isTooShort = replies.get(2) instanceof Reply.Many results
+                && results.element(0).number(elements) < elements;
+        if (isTooShort || (value.mayHaveExpiringElements() && addMarker(node, tempName, value))) {
             throw valueLost(primary);
         }
     }
 
-    private static RespCommand addMarker(byte[] tempName, ConvertedValue value) {
-        return value.family() == RdbType.Family.HASH
+    /** Returns whether the marker was missing. */
+    private static boolean addMarker(ServerConnection node, byte[] tempName, ConvertedValue value)
+            throws RetryLaterException, InterruptedException {
+        RespCommand add = value.family() == RdbType.Family.HASH
                 ? RespCommand.of(ascii("HSET"), tempName, MARKER, new byte[0])
                 : RespCommand.of(ascii("SADD"), tempName, MARKER);
+        return node.call(add).number(0) > 0;
     }
 
     private static OperatorNeededException valueLost(TargetNode primary) {
@@ -421,7 +426,7 @@ public final class LargeValueWriter {
         };
     }
 
-    /** Returns false if the temporary key was gone before the transaction. */
+    /** Runs the {@link #publishCommands} in one transaction. Returns false if the temporary key was lost before that. */
     private boolean rename(DatabaseKey key, List<RespCommand> commands)
             throws RetryLaterException, InterruptedException {
         ServerConnection node = routing.nodeOf(KeySlot.of(key.name())).connection();
@@ -438,7 +443,8 @@ public final class LargeValueWriter {
         for (int i = 0; i < results.size(); i++) {
             if (results.get(i) instanceof Reply.Failure failure
                     && failure.text().endsWith("no such key")) {
-                // If the command after the UNLINK still found the value, then it has expired, or all its elements have.
+                // RENAME found no key. That is correct if the value or all its elements have just expired, in which
+                // case the second command (PEXPIREAT, or the marker's removal) still found it.
                 return results.get(1).number(0) > 0;
             }
             node.requireSuccess(results.get(i), commands.get(i));

@@ -22,14 +22,16 @@ import java.util.function.Consumer;
 import java.util.function.IntPredicate;
 
 /**
- * Rewrites replicated commands that would block the target on a large value. DEL becomes UNLINK, and RENAME and RESTORE unlink the key that
- * they overwrite. The value of a large RESTORE is built beforehand, and the transaction only renames it. Confined to one thread.
+ * Rewrites replicated commands that would block the target on a large value. Confined to one thread.
+ *
+ * <p>DEL becomes UNLINK, and RENAME and RESTORE get an UNLINK of the key that they overwrite, so that old values are freed in the
+ * background. The value of a large RESTORE is built beforehand under a temporary key, and the transaction only renames it.
  */
 public final class NonBlockingRewriter {
 
     private static final byte[] UNLINK = ascii("UNLINK");
 
-    /** Queues the commands of one step. */
+    /** Queues commands for the target. Those of one slot form a transaction. */
     public interface Sink {
         void accept(Map<Integer, List<TargetCommand>> bySlot) throws RetryLaterException, InterruptedException;
     }
@@ -70,11 +72,7 @@ public final class NonBlockingRewriter {
         largeValues.removeLeftovers(slots);
     }
 
-    /**
-     * Passes the rewritten commands to the sink, once.
-     *
-     * @param isApplied whether a slot will skip its commands
-     */
+    /** Passes the rewritten commands to the sink, once. A slot that {@code isApplied} will skip them, so nothing is built for it. */
     public void rewrite(Map<Integer, List<TargetCommand>> bySlot, IntPredicate isApplied, Sink sink)
             throws RetryLaterException, InterruptedException {
         if (!mayBlock(bySlot)) {
@@ -83,7 +81,7 @@ public final class NonBlockingRewriter {
         }
         Map<Integer, List<TargetCommand>> rewritten = new LinkedHashMap<>();
         List<LargeRestore> restores = new ArrayList<>();
-        Set<Integer> sourceSlots = new HashSet<>();
+        Set<Integer> usedTempKeySlots = new HashSet<>();
         for (Map.Entry<Integer, List<TargetCommand>> slot : bySlot.entrySet()) {
             List<TargetCommand> commands = new ArrayList<>();
             boolean mayBuild = !isApplied.test(slot.getKey());
@@ -91,11 +89,13 @@ public final class NonBlockingRewriter {
                 mayBuild &= !command.args().argEquals(0, "SWAPDB"); // it would move the temporary key
                 addWithLazyFree(command, commands);
                 LargeValueWriter.Write write =
-                        mayBuild ? largeValues.insteadOf(command.database(), command.args(), targetFormat) : null;
+                        mayBuild ? largeValues.asLargeWrite(command.database(), command.args(), targetFormat) : null;
+                // Each source slot has one temporary key, so a second large RESTORE in that slot stays as it is.
                 if (write != null
                         && write.value().isSplittable()
                         && !MetadataKeys.isMetadataKey(write.key().name())
-                        && sourceSlots.add(selection.sourceSlot(write.key().bytes()))) {
+                        && usedTempKeySlots.add(
+                                selection.sourceSlot(write.key().bytes()))) {
                     restores.add(new LargeRestore(write, commands, commands.size() - 1));
                 }
             }
@@ -112,7 +112,10 @@ public final class NonBlockingRewriter {
     /** A RESTORE at an index of its slot's commands. */
     private record LargeRestore(LargeValueWriter.Write write, List<TargetCommand> commands, int index) {}
 
-    /** Recursive, since all temporary keys must exist until the commit. The last comes first, which keeps the other indexes valid. */
+    /**
+     * Builds each value, replaces its RESTORE by the commands that rename it, and then commits all commands. It recurses from within
+     * {@code tryPut}, which holds a temporary key only until its callback returns. Going backwards keeps the other indexes valid.
+     */
     private void buildAndCommit(List<LargeRestore> restores, Map<Integer, List<TargetCommand>> bySlot, Sink sink)
             throws RetryLaterException, InterruptedException {
         if (restores.isEmpty()) {
@@ -122,7 +125,7 @@ public final class NonBlockingRewriter {
         }
         LargeRestore last = restores.removeLast();
         try {
-            boolean isCommitted = largeValues.put(last.write(), valueProgress, renaming -> {
+            boolean isCommitted = largeValues.tryPut(last.write(), valueProgress, renaming -> {
                 int database = last.commands().remove(last.index()).database();
                 List<TargetCommand> replacement = renaming.stream()
                         .map(args -> TargetCommand.withAnyReply(database, args))
@@ -130,7 +133,7 @@ public final class NonBlockingRewriter {
                 last.commands().addAll(last.index(), replacement);
                 buildAndCommit(restores, bySlot, sink);
             });
-            if (!isCommitted) {
+            if (!isCommitted) { // the value was not built, so its RESTORE stays
                 buildAndCommit(restores, bySlot, sink);
             }
         } catch (IOException e) {
@@ -154,7 +157,10 @@ public final class NonBlockingRewriter {
         return args.argEquals(0, "DEL") || overwrittenKeyIndex(args) > 0;
     }
 
-    /** Returns 0 for other commands. SET is left alone: it is too frequent, and seldom replaces a collection. */
+    /**
+     * The index of the key that a RENAME or RESTORE overwrites; 0 if none may be unlinked first. A module may refuse its payload, and the
+     * old value must then remain. SET is left alone: it is too frequent, and seldom replaces a collection.
+     */
     private static int overwrittenKeyIndex(RespCommand args) {
         if (args.argEquals(0, "RENAME")) {
             return args.view(1).equals(args.view(2)) ? 0 : 2;

@@ -10,8 +10,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds out whether the target permits the commands that only serve to avoid blocking it. Each is tried once, when it is first needed, on a
- * key that does not exist. Confined to one thread.
+ * Finds out whether the target permits the commands that a copy could do without, but uses to free and replace large values without
+ * blocking. Each is tried once, when it is first needed, on a key that does not exist. Confined to one thread.
  */
 final class OptionalCommands {
 

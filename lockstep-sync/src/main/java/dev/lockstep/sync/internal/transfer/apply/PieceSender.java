@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
-/** Pipelines the commands that build one value. Short ones, such as a stream's XADDs, share a buffer. Confined to one thread. */
+/** Pipelines the commands that build one large value. Short ones are collected until they fill a write. Confined to one thread. */
 final class PieceSender implements ConvertedValue.CommandSink {
 
     private record FailedCommand(RespCommand command, Reply reply) {}
@@ -23,6 +23,7 @@ final class PieceSender implements ConvertedValue.CommandSink {
     private final @Nullable WriteAdmission admission;
     private final ConvertedValue value;
     private final ValueProgress progress;
+    // The encoded commands that are not sent yet, and their names for error messages.
     private final RespBuffer unsent = new RespBuffer();
     private final List<byte[]> unsentNames = new ArrayList<>();
     private final AtomicReference<@Nullable FailedCommand> firstFailure = new AtomicReference<>();
@@ -48,7 +49,7 @@ final class PieceSender implements ConvertedValue.CommandSink {
         if (bytes < RespBuffer.DIRECT_WRITE_BYTES) {
             unsent.writeHeader('*', args.size());
             args.forEach(arg -> unsent.writeBulk(arg, 0, arg.length));
-        } else {
+        } else { // encoded directly into the network buffer, which saves a copy
             ByteBuf out = takeUnsent();
             Resp.writeHeader(out, '*', args.size());
             args.forEach(arg -> Resp.writeBulk(out, arg));

@@ -16,14 +16,11 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Protects the function libraries of others in a target that a copy shares, because it has a name, filters or mappings. Such a copy removes
- * no library, and replaces only its own.
- */
+/** In a shared target (the copy has a name, filters or mappings), keeps a copy from replacing or removing the libraries of others. */
 public final class SharedLibraries {
-    /* A copy claims a library with FUNCTION LOAD, without REPLACE, on the owner of slot 0, so only one copy can succeed. That copy records
-     * its ownership as the field "library:NAME" in its checkpoint hash of slot 0, and may replace the code later. No copy removes a
-     * library, since another source may have it too. */
+    /* A copy claims a function library with FUNCTION LOAD, without REPLACE, on the owner of slot 0, so only one copy can succeed. That copy
+     * records its ownership as the field "library:NAME" in its checkpoint hash of slot 0, and may replace the code later. Not even the
+     * owner removes a library, since another source may have it too. */
 
     private static final Pattern EXISTS = Pattern.compile("Library '(.+)' already exists");
 
@@ -45,8 +42,7 @@ public final class SharedLibraries {
         Matcher exists = EXISTS.matcher(reply instanceof Reply.Failure failure ? failure.text() : "");
         if (!exists.find()) {
             String name = node.requireSuccess(reply, load).string();
-            // Clears stale claims: another copy may have owned a library of this name that an operator has deleted
-            // since.
+            // The library is new, so it is ours. Other claims are stale: an operator has deleted their library.
             for (String other : CopyRegistry.read(node).otherNames(target.metadataKeys())) {
                 node.callOrError("HDEL", new MetadataKeys(other).checkpointKey(0), "library:" + name);
             }
@@ -80,11 +76,11 @@ public final class SharedLibraries {
     }
 
     /**
-     * Whether a FUNCTION command of the stream is to be sent.
+     * Returns whether a FUNCTION command of the stream may be sent. In a shared target only LOAD may, and its library is claimed here.
      *
      * @throws DivergenceException if only a snapshot shows which libraries the command changes
      */
-    public static boolean shouldForward(TargetNodes target, RespCommand command)
+    public static boolean prepareToForward(TargetNodes target, RespCommand command)
             throws RetryLaterException, InterruptedException {
         if (!target.selection().sharesTarget()) {
             return true;

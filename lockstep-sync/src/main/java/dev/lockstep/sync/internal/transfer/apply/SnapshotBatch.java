@@ -22,9 +22,11 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A pipelined batch of commands that write snapshot keys to one target node. It remembers each command's byte position in the snapshot, to
- * report errors and progress.
+ * report errors and progress. One thread fills it. It then receives the replies on the connection's event loop.
  *
- * <p>One thread fills it. It then receives the replies on the connection's event loop.
+ * <p>The unsent bytes are in three places, in this order: the network buffer, small commands that are collected on the heap because that is
+ * cheaper, and the arguments of an unfinished MSET, whose header needs their number. A write that unlinks its keys first, so that their old
+ * values are freed in the background, becomes {@code MULTI, UNLINK keys, write, EXEC}.
  */
 final class SnapshotBatch implements Consumer<Reply> {
 
@@ -45,24 +47,21 @@ final class SnapshotBatch implements Consumer<Reply> {
     private long[] positions = new long[64];
     private int commandCount;
     private int sentCount;
+
     private @Nullable ByteBuf buffer;
-
-    /** Complete commands, staged on the heap. The batch's bytes are, in order: {@link #buffer}, these commands, and {@link #msetArgs}. */
     private final RespBuffer smallCommands = new RespBuffer();
-
-    /** The arguments of the unfinished MSET, which comes last. */
     private final RespBuffer msetArgs;
 
     /** The keys that the next write unlinks first, in one transaction. */
     private final RespBuffer unlinkArgs = new RespBuffer();
 
     private final boolean mayUnlink;
-    private int unlinkedKeys;
+    private int keysToUnlink;
 
     private int msetPairs;
     private int msetSlot;
     private long msetPosition;
-    /** By command index. */
+    /** For the commands whose errors are not fatal, by their index in the batch. */
     private final Map<Integer, Consumer<Reply.Failure>> errorHandlers = new HashMap<>();
 
     private Runnable onDone = () -> {};
@@ -85,7 +84,6 @@ final class SnapshotBatch implements Consumer<Reply> {
         this.mayUnlink = mayUnlink;
         this.ignoresMissingKeys = ignoresMissingKeys;
         this.node = node;
-
         this.startPosition = startPosition;
         this.buffer = node.link().buffer(capacityBytes);
     }
@@ -94,7 +92,7 @@ final class SnapshotBatch implements Consumer<Reply> {
         return startPosition;
     }
 
-    /** Sends what is written of a last command that is streamed. The commands before it are answered meanwhile. */
+    /** Sends everything up to the payload of the last command, which the caller then streams, and ends in a {@link #newTailBuffer}. */
     void sendHead() throws RetryLaterException, InterruptedException {
         sentCount = commandCount - 1;
         node.send(takeBuffer(), sentCount, this);
@@ -143,7 +141,7 @@ final class SnapshotBatch implements Consumer<Reply> {
         positions[commandCount++] = position;
     }
 
-    /** Registers the next value as in flight if it is large, so that a timeout can be attributed to it. Such a value ends its batch. */
+    /** Tells the node of a large value until the batch is answered, so that a timeout can name its key. Such a value ends its batch. */
     void trackIfLarge(int database, RdbString key, long length) {
         if (length >= LargeKeyFailures.LARGE_BYTES) {
             onDone = node.trackLargeWrite(DatabaseKey.of(database, key.copy()), length);
@@ -160,7 +158,7 @@ final class SnapshotBatch implements Consumer<Reply> {
             msetSlot = slot;
         }
         if (unlinksFirst) {
-            unlinkedKeys++;
+            keysToUnlink++;
             unlinkArgs.writeBulk(key.data(), key.from(), key.length());
         }
         msetArgs.writeBulk(key.data(), key.from(), key.length());
@@ -172,7 +170,7 @@ final class SnapshotBatch implements Consumer<Reply> {
 
     private void finishMset() {
         if (msetPairs > 0) {
-            writeUnlink(msetPosition);
+            beginUnlinkTransaction(msetPosition);
             recordPosition(msetPosition);
             smallCommands.writeHeader('*', 1 + 2L * msetPairs);
             smallCommands.writeBytes(MSET);
@@ -192,28 +190,28 @@ final class SnapshotBatch implements Consumer<Reply> {
     void beginOverwrite(long position, RdbString key, boolean unlinksFirst) {
         finishMset();
         if (unlinksFirst) {
-            unlinkedKeys++;
+            keysToUnlink++;
             unlinkArgs.writeBulk(key.data(), key.from(), key.length());
-            writeUnlink(position);
+            beginUnlinkTransaction(position);
         }
     }
 
-    private void writeUnlink(long position) {
-        if (unlinkedKeys > 0) {
+    private void beginUnlinkTransaction(long position) {
+        if (keysToUnlink > 0) {
             recordPosition(position);
             smallCommands.writeBytes(MULTI);
             recordPosition(position);
-            smallCommands.writeHeader('*', 1L + unlinkedKeys);
+            smallCommands.writeHeader('*', 1L + keysToUnlink);
             smallCommands.writeBytes(UNLINK);
             smallCommands.drainFrom(unlinkArgs);
         }
     }
 
     void endOverwrite(long position) {
-        if (unlinkedKeys > 0) {
+        if (keysToUnlink > 0) {
             recordPosition(position);
             smallCommands.writeBytes(EXEC);
-            unlinkedKeys = 0;
+            keysToUnlink = 0;
         }
     }
 
@@ -246,11 +244,9 @@ final class SnapshotBatch implements Consumer<Reply> {
 
     @Override
     public void accept(Reply reply) {
-        // The write is the last command of its transaction.
+        // An array is the reply to EXEC, whose elements answer the UNLINK and the write.
         Reply result = mayUnlink && reply instanceof Reply.Many ? reply.element(1) : reply;
-        if (result instanceof Reply.Failure failure
-                && !(ignoresMissingKeys
-                        && MISSING_KEY_ERROR.matcher(failure.text()).find())) {
+        if (result instanceof Reply.Failure failure && !isIgnored(failure)) {
             Consumer<Reply.Failure> errorHandler = errorHandlers.get(replyCount);
             if (errorHandler != null && !failure.isTransient() && !failure.is(ErrorCode.NOPERM)) {
                 errorHandler.accept(failure);
@@ -265,6 +261,10 @@ final class SnapshotBatch implements Consumer<Reply> {
             done = true;
             onDone.run();
         }
+    }
+
+    private boolean isIgnored(Reply.Failure failure) {
+        return ignoresMissingKeys && MISSING_KEY_ERROR.matcher(failure.text()).find();
     }
 
     boolean isDone() {

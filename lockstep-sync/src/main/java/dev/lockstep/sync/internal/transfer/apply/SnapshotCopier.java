@@ -37,7 +37,10 @@ import java.util.function.LongConsumer;
 import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/** Copies one RDB snapshot, from a live source or a file, to the target nodes that own its keys' slots. Confined to one thread. */
+/**
+ * Copies one RDB snapshot, from a live source or a file, to the target nodes that own its keys' slots. In a dry run it makes the same
+ * decisions, but reports the writes to a sink instead of sending them. Confined to one thread.
+ */
 public final class SnapshotCopier {
     /* Every command replaces its key, and no key occurs twice, so neither order nor repetition matters. The copy can therefore resume from
      * any byte position before which all commands were acknowledged. That is safe until the first command of the replication stream has
@@ -66,7 +69,7 @@ public final class SnapshotCopier {
         /** Reports that a large value, which begins near {@code start}, has been read up to a position. None of it is sent yet. */
         default void onValueRead(long start, long position) {}
 
-        /** Reports how much of the large value between two positions has been sent, under the rule of {@link ValueProgress}. */
+        /** Reports how much of the large value between two positions has been sent. Must not use the target's connections. */
         default void onValueSent(long start, long end, double fraction)
                 throws RetryLaterException, InterruptedException {}
 
@@ -94,7 +97,7 @@ public final class SnapshotCopier {
 
     private @Nullable SnapshotWriter lastWriter;
 
-    /** The current value, converted for the target; null until that is needed. */
+    /** Caches {@link #conversion()} for the current key. */
     private @Nullable ConvertedValue conversion;
 
     private long keysRead;
@@ -114,8 +117,8 @@ public final class SnapshotCopier {
     private ValueProgress valueProgress = ValueProgress.NONE;
     private LongConsumer readObserver = _ -> {};
 
-    /** Where the item begins whose end the cursor is looking for; {@code Long.MAX_VALUE} once it is found. */
-    private long scanStart;
+    /** Where the item begins that the splitter is reading; {@code Long.MAX_VALUE} between reads, which turns progress reports off. */
+    private long readingFrom;
 
     /**
      * @param targetFormat the target's own RDB format
@@ -144,11 +147,10 @@ public final class SnapshotCopier {
     }
 
     /**
-     * Overrides how expiry times are written. By default keys get extra time, so that they do not expire during the copy, and hash fields
-     * do not.
+     * Overrides how expiry times are written. By default keys get the expiry grace, so that none expires during the copy.
      *
      * @param forKeys maps a key's expiry time to the time to write
-     * @param forFields null if hash fields keep their original times
+     * @param forFields null, the default, if hash fields keep their original times
      */
     public void setExpiryMapping(LongUnaryOperator forKeys, @Nullable ProvisionalTimes forFields) {
         keyExpiryMapper = forKeys;
@@ -160,10 +162,7 @@ public final class SnapshotCopier {
         largeValueLocks = shared;
     }
 
-    /**
-     * Says whether the target may hold keys of the snapshot. If so, their old values are freed in the background. If not, one command may
-     * write more keys.
-     */
+    /** If the target may already hold keys of the snapshot, MSETs are kept shorter, and old values are unlinked in the background. */
     public void setMayOverwrite(boolean overwrites) throws RetryLaterException, InterruptedException {
         mayOverwrite = overwrites;
         unlinksFirst = overwrites && largeValues.optionalCommands().unlinksBeforeOverwrite();
@@ -209,21 +208,21 @@ public final class SnapshotCopier {
         valueProgress =
                 fraction -> callbacks.onValueSent(splitter.value().startPosition(), splitter.position(), fraction);
         readObserver = position -> {
-            if (position - scanStart > BYTES_PER_PROGRESS_REPORT) {
-                callbacks.onValueRead(scanStart, position);
+            if (position - readingFrom > BYTES_PER_PROGRESS_REPORT) {
+                callbacks.onValueRead(readingFrom, position);
             }
         };
         long reportedPosition = 0;
         try {
             for (RdbSplitter.Item item = nextItem(); item != RdbSplitter.Item.END; item = nextItem()) {
-                boolean isNew = splitter.position() > resumePosition;
+                boolean isUnsent = splitter.position() > resumePosition;
                 if (item == RdbSplitter.Item.KEY) {
-                    if (accepts(callbacks) && isNew) {
+                    if (offerKey(callbacks) && isUnsent) {
                         sendKey();
                     }
                 } else {
                     callbacks.onLibrary(LibraryPayload.code(splitter.value()));
-                    if (isNew && callbacks.shouldSendLibrary()) {
+                    if (isUnsent && callbacks.shouldSendLibrary()) {
                         sendFunctions();
                     }
                 }
@@ -242,19 +241,20 @@ public final class SnapshotCopier {
     }
 
     private RdbSplitter.Item nextItem() throws IOException, InterruptedException {
-        scanStart = splitter.position();
+        readingFrom = splitter.position();
         RdbSplitter.Item item = splitter.next();
-        scanStart = Long.MAX_VALUE;
+        readingFrom = Long.MAX_VALUE;
         return item;
     }
 
-    private boolean accepts(Callbacks callbacks) {
+    /** Tells the callbacks of the current key if it is selected, and returns whether it is to be copied. */
+    private boolean offerKey(Callbacks callbacks) {
         RdbString key = splitter.key();
         if (!isSelected() || !callbacks.acceptKey(splitter.db(), key.view())) {
             return false;
         }
-        // If the source was itself the target of a sync job, it has that job's metadata keys. Skip them, except for
-        // the job's temporary keys if this load needs those.
+        // If the source was itself the target of a copy, it has that copy's metadata keys. They are skipped, except for
+        // the temporary keys if a load has found that later commands read them.
         return !SnapshotInspector.isMetadataKey(splitter.db(), key)
                 || selection.mapping().staging().loadsTempKey(key.copy());
     }
@@ -268,14 +268,9 @@ public final class SnapshotCopier {
         return selection.isAll() || selection.selectsSourceKey(DatabaseKey.of(splitter.db(), key.copy()));
     }
 
-    /**
-     * Writes the current key in one of three ways: unchanged, converted for the target, or built piece by piece. A dry run makes the same
-     * choice, but reports to its sink.
-     */
+    /** Maps the current key to its name, database, slot and expiry time in the target, and writes it there. */
     private void sendKey() throws IOException, InterruptedException, RetryLaterException {
         conversion = null;
-        RestoreEncoding encoding =
-                encodingsByType.computeIfAbsent(splitter.value().type(), encodingOf);
         RdbString key = selection.mapping().renamesKeys()
                 ? RdbString.of(selection.nameAtTarget(splitter.key().copy()))
                 : splitter.key();
@@ -287,8 +282,15 @@ public final class SnapshotCopier {
         }
         int slot = routing.isSharded() ? key.slot() : 0;
         long expireAtMillis = splitter.expireAtMillis() < 0 ? -1 : mapExpiryMillis(key, splitter.expireAtMillis());
+        sendValue(database, slot, key, expireAtMillis);
+    }
+
+    /** Writes the current value in one of three ways: unchanged, converted for the target, or built piece by piece. */
+    private void sendValue(int database, int slot, RdbString key, long expireAtMillis)
+            throws IOException, InterruptedException, RetryLaterException {
         SnapshotWriter writer = writer(routing.nodeOf(slot));
         RawValue value = splitter.value();
+        RestoreEncoding encoding = encodingsByType.computeIfAbsent(value.type(), encodingOf);
         if (moduleProbe != null && moduleProbe.unprobedType(value) != null) {
             SnapshotInspector.probeModuleType(splitter, conversion(), moduleProbe);
         }
@@ -303,16 +305,16 @@ public final class SnapshotCopier {
                         key.length(),
                         conversion(),
                         () -> writer.flushAndAwait(value.startPosition()));
-        // A dry run checks the RESTORE, to which the pieces fall back.
-        boolean isSlow =
+        // Pieces also avoid blocking the target. They can fall back to a RESTORE, so a dry run checks that instead.
+        boolean prefersPieces =
                 sink == null && value.mayBeSlowToRestore() && conversion().isSplittable();
-        // Fast path: the target accepts the snapshot's bytes unchanged, in one command.
-        if (provisional == null
-                && !isSlow
+        boolean isSendableUnchanged = provisional == null
+                && !prefersPieces
                 && mayWriteWhole
                 && value.isRestorableAsIs(encoding)
                 && (largeValues.fitsInOnePayload(writer.primary(), value.payloadLength())
-                        || largeValues.shouldTryOversizedPayload(writer.primary(), value.type()))) {
+                        || largeValues.shouldTryOversizedPayload(writer.primary(), value.type()));
+        if (isSendableUnchanged) {
             if (sink == null) {
                 writer.writeKey(database, slot, key, value, encoding, expireAtMillis);
             } else {
@@ -324,14 +326,7 @@ public final class SnapshotCopier {
             }
             return;
         }
-        // Otherwise convert the value, and build it piecewise if it is too large for one RESTORE.
-        ConvertedValue converted = conversion();
-        converted.warnings().forEach(lossWarnings);
-        if (provisional != null) {
-            ConvertedValue postponed = SnapshotInspector.withFieldGrace(splitter, converted, provisional);
-            wroteProvisionalFieldTimes |= postponed != converted;
-            converted = postponed;
-        }
+        ConvertedValue converted = convertAndPostponeFields(provisional);
         boolean fitsInOnePayload = mayWriteWhole && largeValues.fitsInOnePayload(writer.primary(), converted.length());
         if (sink != null) {
             byte[] name = key.copy();
@@ -343,18 +338,32 @@ public final class SnapshotCopier {
             sink.onSnapshotValue(slot, database, name, converted, expireAtMillis, !fitsInOnePayload);
             return;
         }
-        if (isSlow || !fitsInOnePayload) {
+        if (prefersPieces || !fitsInOnePayload) {
             // The large value writer uses two connections directly: that of the key's node, and that of the owner of
             // slot 0, where it registers its temporary key. Flushing completes their batches and selects database 0.
             writer(routing.nodeOf(0)).flushAndAwait(value.startPosition());
             writer.flushAndAwait(value.startPosition());
             DatabaseKey name = DatabaseKey.of(database, key.copy());
-            if (largeValues.put(
-                    new LargeValueWriter.Write(name, converted, expireAtMillis, fitsInOnePayload), valueProgress)) {
+            LargeValueWriter.Write write =
+                    new LargeValueWriter.Write(name, converted, expireAtMillis, fitsInOnePayload);
+            if (largeValues.tryPut(write, valueProgress)) {
                 return;
             }
         }
         writer.writeConvertedKey(database, value.startPosition(), key, converted, expireAtMillis);
+    }
+
+    /** Also warns of what the conversion drops. */
+    private ConvertedValue convertAndPostponeFields(@Nullable ProvisionalTimes provisional)
+            throws IOException, InterruptedException, RetryLaterException {
+        ConvertedValue converted = conversion();
+        converted.warnings().forEach(lossWarnings);
+        if (provisional == null) {
+            return converted;
+        }
+        ConvertedValue postponed = SnapshotInspector.withFieldGrace(splitter, converted, provisional);
+        wroteProvisionalFieldTimes |= postponed != converted;
+        return postponed;
     }
 
     private ConvertedValue conversion() throws IOException, InterruptedException, RetryLaterException {
@@ -368,7 +377,9 @@ public final class SnapshotCopier {
         SnapshotWriter writer = lastWriter;
         if (writer == null || writer.primary() != primary) {
             writer = writers.computeIfAbsent(
-                    primary, node -> new SnapshotWriter(node, false, mayOverwrite, unlinksFirst, valueProgress));
+                    primary,
+                    node -> new SnapshotWriter(
+                            node, /* ignoresMissingKeys= */ false, mayOverwrite, unlinksFirst, valueProgress));
             lastWriter = writer;
         }
         return writer;

@@ -29,8 +29,8 @@ import java.util.function.ObjLongConsumer;
 
 /**
  * Read-only passes over an RDB snapshot: lists its keys, checks that a target can store its values, and finds the key that caused an error.
- * Each pass reads from the beginning with a new {@code RdbSplitter}, a cursor over the keys and function libraries. The static methods
- * process a cursor's current value, and add the key's name to any error.
+ * Each pass reads from the beginning with a new {@code RdbSplitter}, a cursor over the keys and function libraries. The static methods,
+ * which {@code SnapshotCopier} shares, process a cursor's current value, and add the key's name to any error.
  */
 public final class SnapshotInspector {
 
@@ -87,8 +87,8 @@ public final class SnapshotInspector {
         RdbSplitter cursor = openCursor();
         for (RdbSplitter.Item item = cursor.next(); item != RdbSplitter.Item.END; item = cursor.next()) {
             RestoreEncoding encoding = RestoreEncoding.of(cursor.value().type(), target);
-            if (moduleProbe.unprobedType(cursor.value()) == null
-                    && !cursor.value().mayBeRefused(encoding)) {
+            boolean hasNewModuleType = moduleProbe.unprobedType(cursor.value()) != null;
+            if (!hasNewModuleType && !cursor.value().mayBeRefused(encoding)) {
                 continue;
             }
             if (item == RdbSplitter.Item.FUNCTION) {

@@ -25,24 +25,23 @@ import org.jspecify.annotations.Nullable;
  * position of a value or command in its file. Confined to one thread.
  */
 public final class SnapshotWriter {
-    /* Consecutive plain strings of one slot go into one MSET, which costs a non-cluster server half as much as RESTORE.
-     *
-     * A value that does not fit into memory is streamed into one RESTORE as it is read. Its pieces are sent with an expected reply count of
-     * 0. Only the last piece, which flush() sends, expects the reply. */
+    /* Consecutive plain strings of one slot go into one MSET, which costs a non-cluster server half as much as RESTORE. Other values are
+     * sent with RESTORE. A very large payload is streamed: the command's head, the payload's chunks and the command's tail are separate
+     * writes, of which only the tail expects a reply. */
 
     private static final int MAX_BATCH_BYTES = 256 << 10;
     private static final int CHUNK_BYTES = 256 << 10;
     public static final int MAX_MSET_VALUE_BYTES = 16 << 10;
     private static final int MAX_MSET_PAIRS = 512;
 
-    /** The target frees the old values within the MSET, and they may be collections. */
+    /** Lower, because an MSET blocks the target while it frees the old values, which may be collections. */
     private static final int MAX_OVERWRITING_MSET_PAIRS = 64;
 
     private static final byte[] RESTORE = ascii("RESTORE");
     private static final byte[] REPLACE = ascii("REPLACE");
     private static final byte[] RESTORE_HEAD = ascii("*5\r\n$7\r\nRESTORE\r\n");
     private static final byte[] RESTORE_HEAD_WITH_TIME = ascii("*6\r\n$7\r\nRESTORE\r\n");
-    private static final byte[] EMPTY = {};
+    private static final byte[] NO_PREFIX = {};
     private static final byte[] RESTORE_TAIL = ascii("\r\n$7\r\nREPLACE\r\n");
     private static final byte[] RESTORE_TAIL_WITH_TIME = ascii("\r\n$7\r\nREPLACE\r\n$6\r\nABSTTL\r\n");
 
@@ -61,7 +60,7 @@ public final class SnapshotWriter {
     private int selectedDatabase;
     private int flushThresholdBytes;
 
-    /** @param ignoresMissingKeys whether errors caused by a missing key are ignored */
+    /** For AOF commands. If the target may evict keys, the caller can have the errors about missing keys ignored. */
     public SnapshotWriter(TargetNode primary, boolean ignoresMissingKeys) {
         this(primary, ignoresMissingKeys, /* mayOverwrite= */ true, /* unlinksFirst= */ false, ValueProgress.NONE);
     }
@@ -102,10 +101,10 @@ public final class SnapshotWriter {
         RdbString plain = expireAtMillis < 0 ? value.decodeString(MAX_MSET_VALUE_BYTES) : null;
         if (plain != null) {
             currentBatch(value.startPosition())
-                    .addString(value.startPosition(), slot, key, plain, shouldUnlink(value), maxMsetPairs);
+                    .addString(value.startPosition(), slot, key, plain, tryAcquireUnlink(value), maxMsetPairs);
         } else if (value.isInMemory() && value.payloadLength() < RespBuffer.DIRECT_WRITE_BYTES) {
             SnapshotBatch batch = currentBatch(value.startPosition());
-            batch.beginOverwrite(value.startPosition(), key, shouldUnlink(value));
+            batch.beginOverwrite(value.startPosition(), key, tryAcquireUnlink(value));
             RespBuffer out = batch.beginSmallCommand(value.startPosition());
             writeRestoreHead(out, key, expireAtMillis, value.payloadLength());
             int payloadOffset = out.claim((int) value.payloadLength());
@@ -113,27 +112,23 @@ public final class SnapshotWriter {
             out.writeBytes(restoreTail(expireAtMillis));
             batch.endOverwrite(value.startPosition());
         } else {
-            writeRestore(key, value, encoding, expireAtMillis);
+            writeLargeRestore(key, value, encoding, expireAtMillis);
         }
-        flushIfFull();
+        countAndFlushIfFull();
     }
 
-    /** A module may refuse its value, and the old one must then remain. */
-    private boolean shouldUnlink(RawValue value) {
+    /** Spends from the unlink budget. A module's value is excluded: the module may refuse it, and the old value must then remain. */
+    private boolean tryAcquireUnlink(RawValue value) {
         return unlinksFirst && value.type() != RdbType.MODULE_2 && unlinkBudget.tryAcquire(value.payloadLength());
     }
 
-    /**
-     * As {@link #writeKey}, for a value in another form than the snapshot's.
-     *
-     * @param position where the value begins in the snapshot
-     */
+    /** As {@link #writeKey}, for a value that was converted for the target, and begins at {@code position} in the snapshot. */
     void writeConvertedKey(int database, long position, RdbString key, ConvertedValue value, long expireAtMillis)
             throws IOException, InterruptedException, RetryLaterException {
         primary.throttleKeys(1);
         select(position, database);
-        boolean small = value.length() <= CHUNK_BYTES;
-        if (!small) {
+        boolean isStreamed = value.length() > CHUNK_BYTES;
+        if (isStreamed) {
             flush(); // so that no other command shares the batch of this one
         }
         SnapshotBatch batch = currentBatch(position);
@@ -141,16 +136,16 @@ public final class SnapshotWriter {
         batch.beginOverwrite(
                 position, key, unlinksFirst && !value.mayNeedModule() && unlinkBudget.tryAcquire(value.length()));
         ByteBuf out = writeRestoreHead(batch.beginCommand(position), key, expireAtMillis, value.length());
-        if (small) {
+        if (!isStreamed) {
             value.writeTo((data, length) -> out.writeBytes(data, 0, length));
             out.writeBytes(restoreTail(expireAtMillis));
             batch.endOverwrite(position);
-            flushIfFull();
+            countAndFlushIfFull();
         } else {
             batch.sendHead();
             long[] sentBytes = {0};
             value.writeTo((data, length) -> {
-                primary.send(primary.link().buffer(length).writeBytes(data, 0, length), 0, _ -> {});
+                primary.send(primary.link().buffer(length).writeBytes(data, 0, length), /* replies= */ 0, _ -> {});
                 sentBytes[0] += length;
                 progress.onSent((double) sentBytes[0] / value.length());
             });
@@ -164,7 +159,7 @@ public final class SnapshotWriter {
     public void writeCommand(long position, int database, RespCommand command)
             throws RetryLaterException, InterruptedException {
         bufferCommand(position, database, command);
-        flushIfFull();
+        countAndFlushIfFull();
     }
 
     /** As {@link #writeCommand}, for a script. Script errors are not fatal, and go to {@code errorHandler} on the event loop. */
@@ -172,7 +167,7 @@ public final class SnapshotWriter {
             throws RetryLaterException, InterruptedException {
         bufferCommand(position, database, command);
         currentBatch(position).setLastCommandErrorHandler(errorHandler);
-        flushIfFull();
+        countAndFlushIfFull();
     }
 
     private void bufferCommand(long position, int database, RespCommand command) throws InterruptedException {
@@ -181,8 +176,8 @@ public final class SnapshotWriter {
         command.writeTo(currentBatch(position).beginCommand(position));
     }
 
-    /** Follows each key or command that is added to the open batch. */
-    private void flushIfFull() throws RetryLaterException, InterruptedException {
+    /** Counts the key or command that was just added, and sends the open batch if it has reached its size or the rate limit. */
+    private void countAndFlushIfFull() throws RetryLaterException, InterruptedException {
         if (openBatch != null) {
             int bytes = openBatch.sizeBytes();
             if (bytes >= flushThresholdBytes || primary.reachesRateLimit(++openBatchKeys, bytes)) {
@@ -195,8 +190,7 @@ public final class SnapshotWriter {
     private static void writeRestoreHead(RespBuffer out, RdbString key, long expireAtMillis, long payloadLength) {
         out.writeBytes(expireAtMillis < 0 ? RESTORE_HEAD : RESTORE_HEAD_WITH_TIME);
         out.writeBulk(key.data(), key.from(), key.length());
-        // The TTL argument, as a number without a prefix. 0 means no expiry.
-        out.writeBulk(EMPTY, Math.max(0, expireAtMillis));
+        out.writeBulk(NO_PREFIX, Math.max(0, expireAtMillis)); // the TTL argument, where 0 means no expiry
         out.writeHeader('$', payloadLength);
     }
 
@@ -211,7 +205,7 @@ public final class SnapshotWriter {
         return expireAtMillis < 0 ? RESTORE_TAIL : RESTORE_TAIL_WITH_TIME;
     }
 
-    private void writeRestore(RdbString key, RawValue value, RestoreEncoding encoding, long expireAtMillis)
+    private void writeLargeRestore(RdbString key, RawValue value, RestoreEncoding encoding, long expireAtMillis)
             throws IOException, InterruptedException, RetryLaterException {
         boolean isInMemory = value.isInMemory();
         if (!isInMemory) {
@@ -219,7 +213,7 @@ public final class SnapshotWriter {
         }
         SnapshotBatch batch = currentBatch(value.startPosition());
         batch.trackIfLarge(selectedDatabase, key, value.payloadLength());
-        batch.beginOverwrite(value.startPosition(), key, shouldUnlink(value));
+        batch.beginOverwrite(value.startPosition(), key, tryAcquireUnlink(value));
         ByteBuf out =
                 writeRestoreHead(batch.beginCommand(value.startPosition()), key, expireAtMillis, value.payloadLength());
         if (isInMemory) {
@@ -240,16 +234,13 @@ public final class SnapshotWriter {
         boolean more = true;
         while (more) {
             ByteBuf chunk = primary.link().buffer(CHUNK_BYTES + RestorePayload.FOOTER_BYTES + 1);
-            boolean read = false;
             try {
                 more = payload.writeChunk(chunk, CHUNK_BYTES);
-                read = true;
-            } finally {
-                if (!read) {
-                    chunk.release();
-                }
+            } catch (Throwable e) {
+                chunk.release();
+                throw e;
             }
-            primary.send(chunk, 0, _ -> {});
+            primary.send(chunk, /* replies= */ 0, _ -> {});
             progress.onSent(payload.writtenFraction());
         }
     }
@@ -270,13 +261,8 @@ public final class SnapshotWriter {
         if (batch == null) {
             // Several batches fit into the node's in-flight budget, so the target need not wait for the next one.
             flushThresholdBytes = Math.min(MAX_BATCH_BYTES, primary.maxInFlightBytes() / 4);
-            batch = new SnapshotBatch(
-                    primary,
-                    position,
-                    flushThresholdBytes + flushThresholdBytes / 4,
-                    ignoresMissingKeys,
-                    unlinksFirst,
-                    msetArgs);
+            int capacityBytes = flushThresholdBytes + flushThresholdBytes / 4; // the last command exceeds the threshold
+            batch = new SnapshotBatch(primary, position, capacityBytes, ignoresMissingKeys, unlinksFirst, msetArgs);
             openBatch = batch;
             openBatchKeys = 0;
         }
@@ -295,7 +281,6 @@ public final class SnapshotWriter {
         if (batch != null) {
             openBatch = null;
             ByteBuf part = batch.takeBuffer();
-            batch.discard();
             removeCompletedBatches();
             inFlight.add(batch);
             primary.send(part, batch.unsentCount(), batch);

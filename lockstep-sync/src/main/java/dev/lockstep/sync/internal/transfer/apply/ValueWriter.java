@@ -42,6 +42,8 @@ public final class ValueWriter {
     /** Limits a batch after conversion for the target, which can make a value far larger than it was when read. */
     private static final long MAX_BATCH_BYTES = 32L << 20;
 
+    private static final int RESTORE_PAYLOAD_INDEX = 3;
+
     /**
      * @param key as the target names it
      * @param payload as the source's DUMP gives it; null if there is no such key
@@ -66,10 +68,12 @@ public final class ValueWriter {
     private final Consumer<String> warnings;
     private final LargeValueWriter largeValues;
 
-    /** The keys to which this writer has last given a large value. */
+    /** The keys whose last value from this writer was large. They are unlinked before they are overwritten, which avoids blocking. */
     private final Set<DatabaseKey> largeKeys = new HashSet<>();
 
+    /** Decides the same for keys whose old value may come from elsewhere, and so has an unknown size. */
     private final UnlinkBudget unlinkBudget = new UnlinkBudget();
+
     private boolean knowsAllLargeKeys;
 
     public ValueWriter(TargetNodes target, TargetAccess targetAccess, CopyOptions options, Consumer<String> warnings) {
@@ -103,15 +107,17 @@ public final class ValueWriter {
         for (int i = 0; i < values.size(); i++) {
             Value value = values.get(i);
             RespCommand command = restoreOrUnlink(value);
-            boolean mayReplaceLarge = (!largeKeys.isEmpty() && largeKeys.remove(value.key()))
-                    || (!knowsAllLargeKeys && unlinkBudget.tryAcquire(command.totalBytes()));
+            boolean replacesOwnLargeValue = !largeKeys.isEmpty() && largeKeys.remove(value.key());
+            boolean mayReplaceLarge =
+                    replacesOwnLargeValue || (!knowsAllLargeKeys && unlinkBudget.tryAcquire(command.totalBytes()));
             if (tryPutInPieces(value, command, progress.apply(i))) {
                 continue;
             }
             TargetNode primary = target.nodeOf(KeySlot.of(value.key().bytes()));
+            // If a module refuses the payload, the old value must remain.
             boolean unlinksFirst = mayReplaceLarge
                     && value.payload() != null
-                    && !DumpPayload.mayNeedModule(command.view(3))
+                    && !DumpPayload.mayNeedModule(command.view(RESTORE_PAYLOAD_INDEX))
                     && largeValues.optionalCommands().unlinksBeforeOverwrite();
             byDatabase
                     .computeIfAbsent(value.key().database(), _ -> new ArrayList<>())
@@ -128,20 +134,20 @@ public final class ValueWriter {
 
     private boolean tryPutInPieces(Value value, RespCommand command, ValueProgress progress)
             throws RetryLaterException, InterruptedException {
-        LargeValueWriter.Write write = largeValues.insteadOf(value.key().database(), command, targetAccess.format());
+        LargeValueWriter.Write write = largeValues.asLargeWrite(value.key().database(), command, targetAccess.format());
         if (write == null) {
             return false;
         }
         largeKeys.add(write.key());
         try {
-            return largeValues.put(write, progress);
+            return largeValues.tryPut(write, progress);
         } catch (IOException e) {
             throw new UncheckedIOException("Cannot read an in-memory DUMP payload", e);
         }
     }
 
     private void send(Map<Integer, List<Write>> byDatabase) throws RetryLaterException, InterruptedException {
-        // If the target refuses a SELECT, no key may be sent after it.
+        // Each SELECT is awaited, since keys that followed a refused one would go to the wrong database.
         int selectedDatabase = 0;
         for (Map.Entry<Integer, List<Write>> entry : byDatabase.entrySet()) { // database 0 comes first
             selectedDatabase = entry.getKey();
@@ -157,13 +163,14 @@ public final class ValueWriter {
         // Each large write is registered until its reply arrives, so that a timeout can be attributed to its key.
         Map<TargetNode, List<Runnable>> largeWriteCompletions = new HashMap<>();
         for (Write write : writes) {
-            if (write.command().totalBytes() >= LargeKeyFailures.LARGE_BYTES) {
+            int bytes = write.command().totalBytes();
+            if (bytes >= LargeKeyFailures.LARGE_BYTES) {
                 largeWriteCompletions
                         .computeIfAbsent(write.primary(), _ -> new ArrayList<>())
-                        .add(write.primary()
-                                .trackLargeWrite(write.key(), write.command().totalBytes()));
+                        .add(write.primary().trackLargeWrite(write.key(), bytes));
             }
         }
+        // All nodes get their commands before any reply is awaited.
         batches.forEach((primary, batch) -> {
             List<RespCommand> commands = new ArrayList<>();
             Consumer<RespCommand> add = commands::add;
@@ -184,7 +191,7 @@ public final class ValueWriter {
     }
 
     private static void requireSuccess(Write write, Reply reply) throws RetryLaterException {
-        // The RESTORE is the last command of its transaction.
+        // An array is the reply to EXEC, whose elements answer the UNLINK and the RESTORE.
         Reply result = reply instanceof Reply.Many ? reply.element(1) : reply;
         if (result instanceof Reply.Failure failure) {
             throw failure.toRetryOrThrow(

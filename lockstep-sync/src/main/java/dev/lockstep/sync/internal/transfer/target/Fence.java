@@ -17,27 +17,25 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
 /**
- * Prevents the target from executing late requests of former writers. Thread-safe.
+ * Prevents the target from executing late requests of former writers: those that this process has closed, and those of a process that has
+ * lost the lease. Thread-safe.
  *
  * <p>For example, an INCR is delayed in the network, and the copy reconnects and sends it again. If the old connection then delivered it,
  * it would run twice.
- *
- * <p>A writer ({@code TargetNodes}) becomes a former writer when this process closes it, or when its process loses the lease.
  */
 public final class Fence {
 
-    /* Before a new writer reads or writes anything, it fences all former writers with CLIENT KILL. If the copy is split among several
-     * members, the other members' writers are spared. On a node that refuses CLIENT KILL, every write is conditional on a per-writer key,
-     * called a permit. There, a writer is fenced by deleting its permit. A writer gets its name and permits first, and then checks that its
-     * process still holds the lease. So either a new lease holder sees the writer and fences it, or the check comes after the takeover and
-     * fails. */
+    /* Before a new writer reads or writes anything, it fences all former writers, which it finds by their client names, with CLIENT KILL.
+     * The writers of the copy's other members are spared. On a node that refuses CLIENT KILL, it deletes the former writers' permits.
+     *
+     * A writer gets its name and permits first, and only then checks that its process still holds the lease. So either a new lease holder
+     * sees the writer and fences it, or the check comes after the takeover and fails. */
 
     private static final RespCommand CLIENT_LIST = RespCommand.of("CLIENT", "LIST", "TYPE", "NORMAL");
 
     /** Tests whether CLIENT KILL is allowed: no connection has this id. */
     private static final RespCommand KILL_PROBE = kill(Long.toString(Long.MAX_VALUE));
 
-    /** Precedes the writer's number in a client name.  */
     private static final String WRITER_NUMBER_SEPARATOR = "/";
 
     private final WriteLease lease;
@@ -46,7 +44,6 @@ public final class Fence {
     private final Consumer<String> warnings;
     private final AtomicLong writerCounter = new AtomicLong();
     private final Set<String> openWriterNames = ConcurrentHashMap.newKeySet();
-
     private final Set<TargetNodes> unfencedClosedWriters = ConcurrentHashMap.newKeySet();
 
     private volatile boolean usesPermits = true;
@@ -86,9 +83,9 @@ public final class Fence {
 
     /** Fences the former writers, and ensures that a successor can fence this one. Only the lease holder may call it. */
     void admit(TargetNodes writer) throws RetryLaterException, InterruptedException {
-        // On each node that refuses CLIENT KILL, give the writer a permit. enforce() returns why that failed, or null.
-        for (TargetNode primary : fenceFormerWriters(writer)) {
-            String refusal = usesPermits ? permits.enforce(writer, primary, writer.clientName()) : null;
+        List<TargetNode> nodesWithoutKill = fenceFormerWriters(writer);
+        for (TargetNode primary : nodesWithoutKill) {
+            String refusal = usesPermits ? permits.tryEnforce(writer, primary, writer.clientName()) : null;
             if (refusal != null && !allowsUnfenced) {
                 throw new OperatorNeededException("Target node " + primary.address()
                         + " rejects CLIENT LIST or CLIENT KILL, and " + refusal
@@ -132,21 +129,17 @@ public final class Fence {
         return nodesWithoutKill;
     }
 
-    /**
-     * Kills the connections of former writers on one node.
-     *
-     * @param replies the replies to {@link #CLIENT_LIST} and {@link #KILL_PROBE}, in this order
-     * @return false if the node refuses CLIENT KILL or does not list client names
-     */
-    private boolean killFormerWriters(ServerConnection node, List<Reply> replies, String ownName)
+    /** Kills the former writers' connections on one node. Returns false if it refuses CLIENT KILL, or does not list client names. */
+    private boolean killFormerWriters(ServerConnection node, List<Reply> listAndProbe, String ownName)
             throws RetryLaterException, InterruptedException {
-        for (Reply reply : replies) {
+        for (Reply reply : listAndProbe) {
             node.throwIfTransient(reply, CLIENT_LIST);
         }
+        String clientList = String.valueOf(listAndProbe.get(0).string());
+        boolean mayKill = listAndProbe.get(1) instanceof Reply.Count;
         boolean showsNames = false;
-        boolean mayKill = replies.get(1) instanceof Reply.Count;
         List<RespCommand> kills = new ArrayList<>();
-        for (String line : String.valueOf(replies.get(0).string()).split("\n", -1)) {
+        for (String line : clientList.split("\n", -1)) {
             Map<String, String> client = ClientLine.fields(line);
             String name = client.get("name");
             String id = client.get("id");

@@ -23,11 +23,12 @@ import org.jspecify.annotations.Nullable;
  */
 final class FencedWrites implements ServerLink.RequestWrapper {
 
-    /* Each write runs in a transaction that is preceded by a permit check. A permit is a sorted set whose only member has score 1. The
-     * check is: WATCH, ZADD NX with score 0, then remove score 0. It leaves an existing permit unchanged. It creates and deletes a missing
-     * permit, which aborts the transaction.
-     * WATCH alone is not enough: a delayed pipeline reaches the server after the deletion, so its WATCH sees no change.
-     * The wrapping is applied to the encoded requests, so that no sender can omit it. */
+    /* A permit is a sorted set whose only member has score 1. The check is: WATCH, ZADD NX with score 0, then remove score 0. That leaves
+     * an existing permit unchanged. It creates and deletes a missing permit, which makes the WATCH abort the transaction. WATCH alone is
+     * not enough: a delayed pipeline reaches the server after the deletion, so its WATCH sees no change.
+     *
+     * The wrapping is applied to the encoded requests, so that no sender can omit it. This class therefore parses them, and queues a
+     * ReplyKind for each command that goes out, which tells it later what to do with the reply. */
 
     /** These change nothing, and are frequent or unfit for a transaction. Any other command counts as a write. */
     private static final Set<String> READ_ONLY_COMMANDS = Set.of(
@@ -58,7 +59,7 @@ final class FencedWrites implements ServerLink.RequestWrapper {
     private final Consumer<Message> closeConnection;
     private final ArrayDeque<ReplyKind> expectedReplies = new ArrayDeque<>();
 
-    // State of the request parser.
+    // State of the request parser: what is left of the current command and argument, and what the sender has set up.
     private long argumentsLeft;
     private long bytesLeft;
     private ReplyKind currentKind = ReplyKind.SENDER;
@@ -66,9 +67,10 @@ final class FencedWrites implements ServerLink.RequestWrapper {
     private boolean senderWatches;
     private boolean isInTransaction;
 
-    // State of the reply handling.
+    // Errors that are kept until the reply to their transaction's EXEC.
     private Reply.@Nullable Failure failedCheck;
     private @Nullable Reply queueError;
+
     private boolean closed;
 
     /** @param closeConnection closes the connection, for a reason */
@@ -98,14 +100,14 @@ final class FencedWrites implements ServerLink.RequestWrapper {
             int from = requests.readerIndex();
             if (isBetweenCommands()) {
                 argumentsLeft = readLength(requests);
-                writePrefix(requests.duplicate(), out);
+                beginCommand(requests.duplicate(), out);
             }
             skipArguments(requests);
             int length = requests.readerIndex() - from;
             if (length <= MAX_COPIED_BYTES) {
                 out.writeBytes(requests, from, length);
             } else {
-                wrapped.addComponents(true, out, requests.retainedSlice(from, length));
+                wrapped.addComponents(/* increaseWriterIndex= */ true, out, requests.retainedSlice(from, length));
                 out = requests.alloc().directBuffer();
             }
             if (isBetweenCommands()) {
@@ -117,7 +119,7 @@ final class FencedWrites implements ServerLink.RequestWrapper {
         }
         requests.release();
         return new Wrapped(
-                wrapped.addComponent(true, out),
+                wrapped.addComponent(/* increaseWriterIndex= */ true, out),
                 expectedReplies.size() - expectedBefore,
                 reply -> receive(reply, receiver));
     }
@@ -126,8 +128,8 @@ final class FencedWrites implements ServerLink.RequestWrapper {
         return argumentsLeft == 0 && bytesLeft == 0;
     }
 
-    /** Writes what must precede the command with these arguments. */
-    private void writePrefix(ByteBuf arguments, ByteBuf out) {
+    /** Looks at a command's name, sets {@link #currentKind}, and writes the check and the MULTI that must precede it, if any. */
+    private void beginCommand(ByteBuf arguments, ByteBuf out) {
         String name = readArgument(arguments).toUpperCase(Locale.ROOT);
         currentKind = ReplyKind.SENDER;
         switch (name) {
@@ -176,7 +178,7 @@ final class FencedWrites implements ServerLink.RequestWrapper {
     private void skipArguments(ByteBuf in) {
         while (in.isReadable() && !isBetweenCommands()) {
             if (bytesLeft == 0) {
-                bytesLeft = readLength(in) + 2;
+                bytesLeft = readLength(in) + 2; // with the CRLF
                 argumentsLeft--;
             }
             int skipped = (int) Math.min(bytesLeft, in.readableBytes());
@@ -237,10 +239,7 @@ final class FencedWrites implements ServerLink.RequestWrapper {
         }
     }
 
-    /**
-     * Passes a result to the sender, and closes the connection if the permit check failed but the write did not. If both failed, the sender
-     * handles the error.
-     */
+    /** Passes a result on. If the write succeeded although its permit check got an error, it was unfenced, so the connection closes. */
     private void deliver(Reply result, Consumer<Reply> receiver) {
         Reply.Failure failure = failedCheck;
         failedCheck = null;

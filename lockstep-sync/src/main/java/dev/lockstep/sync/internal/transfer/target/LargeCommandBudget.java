@@ -26,9 +26,9 @@ public final class LargeCommandBudget {
         private long bytes;
 
         /**
-         * Grows the reservation to the given size.
+         * Grows the reservation to the given size. If the budget is exhausted, this shard becomes the one that may exceed it.
          *
-         * @return false, after waiting up to {@code waitNanos}, if the budget is exhausted and another shard already exceeds it
+         * @return false, after waiting up to {@code waitNanos}, if another shard already exceeds the budget; the caller then tries again
          */
         public boolean growTo(long wantedBytes, long waitNanos) throws InterruptedException {
             synchronized (LargeCommandBudget.this) {

@@ -4,16 +4,15 @@ package dev.lockstep.sync.internal.transfer.target;
 public final class MemoryBudget {
 
     /* The shares are equal, and no shard waits for another one's share. Shards already wait for each other when slots move, and a second
-     * reason to wait could cause a deadlock.
+     * reason to wait could cause a deadlock. The one exception is the LargeCommandBudget, which all shards share.
      *
-     * A shard either copies its snapshot or follows its stream. In each phase the uses add up to less than three quarters of the heap,
-     * including tables that are being resized. In addition, each shard has about 400 KB of buffers. A shard waits only for the
-     * LargeCommandBudget. */
+     * The fractions below add up to nearly the whole heap, but a shard either copies its snapshot or follows its stream. The uses of either
+     * phase need less than three quarters, including tables that are being resized. Each shard also has about 400 KB of buffers. */
 
     /** About what a key with a short name takes in a set or a map. */
     public static final int LISTED_KEY_BYTES = 200;
 
-    /** The data structures that grow with the data, and of which each shard has its own. */
+    /** The data structures that grow with the data, of which each shard has its own. {@code QUEUE(8)} means an eighth of the heap. */
     public enum Use {
         /** Requests that the target has not answered. They use direct memory, whose default limit equals the heap size. */
         REQUESTS(8),

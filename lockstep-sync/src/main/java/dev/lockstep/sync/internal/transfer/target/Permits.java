@@ -16,12 +16,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Grants and revokes permits: keys in the target without which a connection cannot write. Thread-safe.
- *
- * <p>{@code FencedWrites} puts each write into a transaction that aborts if the permit is missing. Deleting the permit then blocks the
- * delayed writes of old connections.
- */
+/** Grants and revokes permits. {@code FencedWrites} makes each write abort if its permit is missing. Thread-safe. */
 final class Permits {
 
     /* A writer has one permit on each node that refuses CLIENT KILL. A registry hash lists each permit from before its creation until
@@ -37,13 +32,13 @@ final class Permits {
     }
 
     /**
-     * Makes all further writes of these connections to one node depend on a new permit.
+     * Grants a writer a new permit on one node, and makes all its further writes to that node depend on it.
      *
-     * @param writer the name of the connections
-     * @return why the node cannot do that; null if it can
+     * @param writer the client name of {@code primaries}
+     * @return why the node does not support permits; null on success
      */
     @Nullable
-    String enforce(TargetNodes primaries, TargetNode primary, String writer)
+    String tryEnforce(TargetNodes primaries, TargetNode primary, String writer)
             throws RetryLaterException, InterruptedException {
         // Use the node's highest slot, because a resharding moves the lowest slots first.
         String permit = metadataKeys.permitKey(primaries.lastSlotOf(primary), writer);
@@ -52,7 +47,6 @@ final class Permits {
             return refusal;
         }
         writerByPermit.put(permit, writer);
-        // The records connection is an extra connection to the owner of slot 0, which stores the registry.
         primaries.recordsConnection().call(registerCommand(permit, writer));
         primary.connection().call(FencedWrites.grantCommand(permit));
         for (TargetNode each : primaries.allWithRecordsNode()) {
@@ -64,13 +58,13 @@ final class Permits {
     }
 
     /**
-     * Tests that a transaction without a permit is aborted, even one for another slot, which a proxy may send elsewhere. Returns the
-     * problem, or null.
+     * Tests that the node aborts a transaction while the permit is missing. The transaction uses a key of another slot than the permit's,
+     * since a proxy may send the two to different servers. Returns the problem, or null.
      */
     private @Nullable String probeAbort(String permit, TargetNodes primaries, TargetNode primary)
             throws RetryLaterException, InterruptedException {
         List<RespCommand> probe = new ArrayList<>(FencedWrites.checkCommands(permit));
-        // Any key of this node will do. Without a cluster, slot 1 is an arbitrary choice.
+        // Without a cluster the permit is in slot 0, so slot 1 serves as the other slot.
         String key = metadataKeys.checkpointKey(primaries.isSharded() ? primaries.anySlotOf(primary) : 1);
         probe.addAll(List.of(RespCommand.MULTI, RespCommand.of("HGET", key, "trial"), RespCommand.EXEC));
         ServerConnection node = primary.connection();
@@ -94,8 +88,7 @@ final class Permits {
             throws RetryLaterException, InterruptedException {
         ServerConnection records = primaries.recordsConnection();
         Map<String, String> knownPermits = new HashMap<>(writerByPermit); // in case the registry was lost
-        // Permanent errors are ignored: the user that loads files may not run HGETALL, and the load's permission check
-        // reports that more clearly.
+        // Permanent errors are ignored. A load may lack the permission for HGETALL, which its own check reports.
         RespCommand query = RespCommand.of("HGETALL", metadataKeys.permitRegistryKey());
         Reply registry = records.callOrError(query);
         records.throwIfTransient(registry, query);
@@ -118,7 +111,7 @@ final class Permits {
         return !writerByPermit.isEmpty();
     }
 
-    /** The keys that this process has for its permits; none if it has none. */
+    /** The names of this process's permits, and of the registry; empty if it has no permits. */
     List<String> keys() {
         List<String> keys = new ArrayList<>(writerByPermit.keySet());
         if (!keys.isEmpty()) {

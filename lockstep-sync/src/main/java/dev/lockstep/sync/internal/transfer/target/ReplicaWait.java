@@ -20,12 +20,13 @@ import java.util.concurrent.TimeoutException;
 import java.util.regex.Pattern;
 
 /**
- * Uses WAIT to confirm that the target's replicas have all writes so far, so that a failover cannot lose them. Confined to one thread.
+ * Confirms that the target's replicas have all writes so far, so that a failover cannot lose them. Confined to one thread.
  *
- * <p>Either call {@code await}, which blocks, or call {@code sendWait}, poll {@code isAnswered}, and then call {@code consumeReplies}.
+ * <p>There are three ways. {@code await} blocks on WAIT. To use WAIT without blocking, call {@code sendWait}, poll {@code isAnswered}, and
+ * then call {@code consumeReplies}. To do without WAIT, call {@code readPositions}, and poll {@code haveReplicasReached}.
  */
 public final class ReplicaWait {
-    /* WAIT covers only its own connection's writes, and nothing if there were none. So each new connection writes one key. WAIT
+    /* WAIT covers only its own connection's writes, and nothing if there were none. So create() writes one key on each connection. WAIT
      * then also covers everything that the node had accepted before. */
 
     private static final String WAIT_MILLIS = "200";
@@ -49,7 +50,6 @@ public final class ReplicaWait {
         this.primaries = primaries;
     }
 
-    /** Writes one key on each connection, so that WAIT covers them all. */
     public static ReplicaWait create(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         // One connection per primary, plus the connection that writes the copy's progress.
         List<TargetNode> all = primaries.allWithRecordsNode();
@@ -134,7 +134,7 @@ public final class ReplicaWait {
         return true;
     }
 
-    /** Whether a replica is connected. Others are not waited for. */
+    /** Whether a replica is connected to its primary. Only such replicas are waited for. */
     public static boolean canAcknowledge(Node replica) {
         return replica.reachable() && replica.info() != null && replica.info().linkUp();
     }
@@ -163,10 +163,11 @@ public final class ReplicaWait {
      * which is accepted only if the primary has no known replicas.
      */
     private static boolean isAcknowledged(Reply reply, int replicas, TargetNode primary) {
-        if (!(reply instanceof Reply.Failure failure)
-                || failure.isTransient()
-                || DEMOTED.matcher(failure.text()).find()) {
+        if (!(reply instanceof Reply.Failure failure)) {
             return reply.number(-1) >= replicas;
+        }
+        if (failure.isTransient() || DEMOTED.matcher(failure.text()).find()) {
+            return false;
         }
         if (replicas > 0) {
             throw new OperatorNeededException(

@@ -40,7 +40,7 @@ public final class TargetAccess {
     /** Null until the lease is acquired. */
     private volatile @Nullable TargetFacts facts;
 
-    /** Read at each connection, since a failover may bring another release. */
+    /** How the target's release encodes the lengths in listpacks. Read at each connection, since a failover may bring another release. */
     private volatile BacklenForm backlenForm = BacklenForm.WIDE;
 
     public TargetAccess(

@@ -25,7 +25,6 @@ public record TargetFacts(TargetCapabilities capabilities, RdbFormat format) {
     /** @param payload any DUMP reply of the node, which contains its RDB version */
     public static TargetFacts query(ServerConnection node, boolean sharded, byte[] payload)
             throws RetryLaterException, InterruptedException {
-
         return new TargetFacts(
                 new TargetCapabilities(sharded, databases(node, sharded), unknownCommands(node)),
                 RdbFormat.ofPayload(payload));

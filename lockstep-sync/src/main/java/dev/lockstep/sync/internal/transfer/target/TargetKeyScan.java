@@ -48,17 +48,13 @@ public final class TargetKeyScan {
     private final ArrayDeque<NodeDatabase> remaining = new ArrayDeque<>();
     private final Map<TargetNode, BitSet> initialSlotsByNode;
 
-    /**
-     * Creates a scan of all selected databases.
-     *
-     * @param slots the hash slots to include, computed from each key's name at the source, even if the source is not a cluster
-     */
+    /** Creates a scan of all selected databases. A key is in {@code slots} by its name at the source, even if that is no cluster. */
     public static TargetKeyScan of(TargetNodes primaries, BitSet slots, KeySelection selection, PageHandler handler)
             throws RetryLaterException, InterruptedException {
         return new TargetKeyScan(primaries, slots, selection, Databases.ALL, /* onlyExpiring= */ false, handler);
     }
 
-    /** @param onlyExpiring whether to skip databases without expiring keys. The copy's lease does not count. */
+    /** Asks the nodes which databases to scan. {@code onlyExpiring} skips those without expiring keys, apart from the copy's lease. */
     public TargetKeyScan(
             TargetNodes primaries,
             BitSet slots,
@@ -68,11 +64,11 @@ public final class TargetKeyScan {
             PageHandler handler)
             throws RetryLaterException, InterruptedException {
         this.primaries = primaries;
-        this.slots = selection.slots();
+        this.slots = selection.slots(); // a new set
         this.slots.and(slots);
         this.selection = selection;
         this.handler = handler;
-        this.initialSlotsByNode = primaries.isSharded() ? slotsOfEach(primaries) : Map.of();
+        this.initialSlotsByNode = primaries.isSharded() ? readStableSlots(primaries) : Map.of();
         for (NodeDatabase location : databasesToScan(onlyExpiring)) {
             if (databases.contains(location.database())
                     && selection.hasDatabase(location.database())
@@ -90,7 +86,7 @@ public final class TargetKeyScan {
 
     /** @throws RetryLaterException if a scan could not begin, because a slot of this sharded target is migrating or importing */
     public static void requireNoOpenSlots(TargetNodes primaries) throws RetryLaterException, InterruptedException {
-        slotsOfEach(primaries);
+        readStableSlots(primaries);
     }
 
     public void run() throws RetryLaterException, InterruptedException {
@@ -107,7 +103,7 @@ public final class TargetKeyScan {
         }
         if (remaining.isEmpty()
                 && primaries.isSharded()
-                && !slotsOfEach(primaries).equals(initialSlotsByNode)) {
+                && !readStableSlots(primaries).equals(initialSlotsByNode)) {
             throw slotsMovingError(Message.EMPTY);
         }
         return !remaining.isEmpty();
@@ -143,17 +139,17 @@ public final class TargetKeyScan {
                 leaseNode.connection().callAllOrThrow(List.of(leaseTtlQuery, RespCommand.INFO_KEYSPACE, leaseTtlQuery));
         boolean hasLeaseKey = replies.get(0).number(-1) >= 0 && replies.get(2).number(-1) >= 0;
         List<NodeDatabase> databases =
-                new ArrayList<>(databasesToScan(leaseNode, replies.get(1), hasLeaseKey, onlyExpiring));
+                new ArrayList<>(databasesOf(leaseNode, replies.get(1), hasLeaseKey, onlyExpiring));
         List<TargetNode> others = primaries.all();
         others.remove(leaseNode);
         List<Reply> keyspaces = callEach(others, RespCommand.INFO_KEYSPACE);
         for (int i = 0; i < others.size(); i++) {
-            databases.addAll(databasesToScan(others.get(i), keyspaces.get(i), false, onlyExpiring));
+            databases.addAll(databasesOf(others.get(i), keyspaces.get(i), /* hasLeaseKey= */ false, onlyExpiring));
         }
         return databases;
     }
 
-    private static List<NodeDatabase> databasesToScan(
+    private static List<NodeDatabase> databasesOf(
             TargetNode primary, Reply keyspace, boolean hasLeaseKey, boolean onlyExpiring) {
         return Keyspace.of(keyspace.info()).stream()
                 .filter(line -> !onlyExpiring || line.expires() > (hasLeaseKey && line.database() == 0 ? 1 : 0))
@@ -167,7 +163,7 @@ public final class TargetKeyScan {
                 nodes.stream().map(TargetNode::connection).toList(), command);
     }
 
-    private static Map<TargetNode, BitSet> slotsOfEach(TargetNodes primaries)
+    private static Map<TargetNode, BitSet> readStableSlots(TargetNodes primaries)
             throws RetryLaterException, InterruptedException {
         List<TargetNode> all = primaries.all();
         List<Reply> replies = callEach(all, RespCommand.CLUSTER_NODES);

@@ -24,9 +24,9 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One source shard's connection to one node of the target. It sends requests in order, and bounds the unanswered bytes.
- *
- * <p>One thread writes and waits; replies come on the connection's event loop.
+ * One source shard's connection to one node of the target. It sends requests in order, and makes the sender wait while too many bytes are
+ * unanswered. One thread writes and waits. Replies and failures come on the connection's event loop, so a failure is only recorded there,
+ * and the next send or wait throws it.
  */
 public final class TargetNode implements ServerLink.Listener, Primaries.Connection {
 
@@ -39,11 +39,11 @@ public final class TargetNode implements ServerLink.Listener, Primaries.Connecti
     private final Condition changed = lock.newCondition();
     private final LargeKeyFailures largeKeyFailures;
 
-    /** The sizes of the large writes that have not been answered. */
+    /** The sizes of the large writes that have not been answered. If the node falls silent, the largest is probably to blame. */
     private final Map<DatabaseKey, Long> pendingLargeWrites = new ConcurrentHashMap<>();
 
     private @Nullable ServerLink link;
-    private boolean isActive;
+    private boolean hasBudgetShare;
 
     // Guarded by the lock.
     private long inFlightBytes;
@@ -96,8 +96,8 @@ public final class TargetNode implements ServerLink.Listener, Primaries.Connecti
 
     /** How many bytes may be unanswered. The first call registers this node for a share of the source shard's request budget. */
     public int maxInFlightBytes() {
-        if (!isActive) {
-            isActive = true;
+        if (!hasBudgetShare) {
+            hasBudgetShare = true;
             budget.addActiveNode();
         }
         return budget.maxInFlightBytes();
@@ -118,7 +118,6 @@ public final class TargetNode implements ServerLink.Listener, Primaries.Connecti
     void send(ByteBuf requests, int replies, Consumer<Reply> receiver, boolean throttled)
             throws RetryLaterException, InterruptedException {
         int bytes = requests.readableBytes();
-        boolean mayProceed = false;
         try {
             if (throttled) {
                 throttle.bytes().acquire(bytes);
@@ -130,15 +129,13 @@ public final class TargetNode implements ServerLink.Listener, Primaries.Connecti
                 if (inFlightBytes == 0) {
                     lastProgressNanos = nanoClock.getAsLong();
                 }
-                inFlightBytes += replies == 0 ? 0 : bytes;
+                inFlightBytes += replies == 0 ? 0 : bytes; // only a reply takes the bytes off again
             } finally {
                 lock.unlock();
             }
-            mayProceed = true;
-        } finally {
-            if (!mayProceed) {
-                requests.release();
-            }
+        } catch (Throwable e) {
+            requests.release();
+            throw e;
         }
         int[] repliesLeft = {replies};
         link().send(requests, replies, reply -> {
@@ -221,7 +218,7 @@ public final class TargetNode implements ServerLink.Listener, Primaries.Connecti
         }
     }
 
-    /** Records a failure, which the next write or wait throws. Only the first one counts. */
+    /** Records a failure. Only the first one counts. */
     public void fail(WriteFailure failure) {
         lock.lock();
         try {
@@ -246,7 +243,8 @@ public final class TargetNode implements ServerLink.Listener, Primaries.Connecti
 
     @Override
     public void onClosed(Message reason) {
-        fail(new WriteFailure(Message.of("sync.target.connection-lost", address, reason), null, -1));
+        Message lost = Message.of("sync.target.connection-lost", address, reason);
+        fail(new WriteFailure(lost, /* error= */ null, /* position= */ -1));
     }
 
     private void await(BooleanSupplier condition) throws RetryLaterException, InterruptedException {
@@ -264,7 +262,7 @@ public final class TargetNode implements ServerLink.Listener, Primaries.Connecti
         }
     }
 
-    /** A frozen server or a broken network does not close the connection. */
+    /** Throws if the node has been silent for longer than the timeout. A frozen server or a broken network closes no connection. */
     private void throwIfTimedOut(long sinceNanos) throws RetryLaterException {
         if (link != null && link.pollProgress()) { // a large batch may need longer than any timeout
             lastProgressNanos = nanoClock.getAsLong();

@@ -33,8 +33,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The connections with which one source shard is copied: one to each primary of the target, and an extra connection to the owner of slot 0,
- * which stores the copy's progress (its records). Confined to one thread.
+ * A writer: the connections with which one source shard is copied. It has one to each primary of the target, and an extra one to the owner
+ * of slot 0, which stores the copy's progress (its records). Confined to one thread.
  *
  * <p>The slot routing is fixed. After a failure or a change of primary, the caller closes this object and opens a new instance.
  */
@@ -48,21 +48,18 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
 
     private final Primaries<NodeAddress, TargetNode> byNode = new Primaries<>();
     private final TargetNode[] bySlot;
-
     private final TargetNode recordsNode;
 
     private final Fence fence;
-
     private final String clientName;
     /** Whether these connections may write: the lease was confirmed, and former writers were fenced. */
     private boolean isAdmitted;
 
-    /** The last topology in which all nodes were primaries. */
+    /** The last topology in which all nodes were primaries, so that {@link #throwIfFailed} checks each topology only once. */
     private @Nullable Topology checkedTopology;
 
     private TargetNodes(TargetAccess access) throws RetryLaterException {
         this.target = access.servers();
-
         this.access = access;
         this.sharded = target.isSharded();
         List<NodeAddress> owners = slotOwners(target);
@@ -98,6 +95,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         return owners;
     }
 
+    /** Connects, and fences former writers between two renewals of the lease. The order of these steps matters. */
     static TargetNodes open(TargetAccess access) throws RetryLaterException, InterruptedException {
         TargetNodes primaries = new TargetNodes(access);
         List<TargetNode> nodes = primaries.allWithRecordsNode();
@@ -109,6 +107,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
             ServerConnection records = primaries.recordsConnection();
             lease.renew(records); // only the lease holder may fence others
             lease.requireSameTarget(primaries.connections());
+            // A failover may have brought another release, with another encoding of listpacks.
             access.setBacklenForm(BacklenForm.of(
                     primaries.readFacts().stream().map(ServerFacts::version).toList()));
             primaries.fence.admit(primaries);
@@ -216,7 +215,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
                 .thenApply(done -> Arrays.asList(replies));
     }
 
-    /** Waits for the replies to {@link #sendToSlots}, and throws each error as {@link ServerConnection#await} does. */
+    /** Waits for the replies to {@link #sendToSlots}, and throws the first error. The records connection only supplies the timeout. */
     public List<Reply> await(CompletableFuture<List<Reply>> sent, String commandName)
             throws RetryLaterException, InterruptedException {
         RespCommand command = RespCommand.of(commandName);
@@ -337,7 +336,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         checkedTopology = topology;
     }
 
-    /** The run ids of the primaries that hide their replication ID, each preceded by a space. Usually empty. */
+    /** The run IDs of the primaries that hide their replication ID, each after a space. A change shows a failover. Usually empty. */
     public String runIdsWithoutReplicationId() {
         return target.shardsWithSlots().stream()
                 .flatMap(shard -> Stream.ofNullable(shard.primary()))

@@ -27,11 +27,7 @@ import java.util.function.Consumer;
 import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Bulk operations on the copied keys in some slots of the target. Confined to one thread.
- *
- * <p>It deletes keys, such as those that the source no longer has, and removes the expiry grace. Metadata keys are skipped.
- */
+/** Sweeps the copied keys in some slots of the target: deletes them, or rewrites their expiry times. Confined to one thread. */
 public final class TargetSweep {
 
     private static final int QUICK_CHECK_PAGES = 100;
@@ -50,7 +46,7 @@ public final class TargetSweep {
         this.slots = slots;
     }
 
-    /** Removes all keys of these databases. */
+    /** Removes all copied keys of these databases. Like every sweep, it skips metadata keys. */
     public void deleteAll(Databases databases) throws RetryLaterException, InterruptedException {
         deleteAll(databases, slot -> false);
     }
@@ -71,8 +67,8 @@ public final class TargetSweep {
     }
 
     /**
-     * Deletes the keys that the source is known to lack. The set may cover only one hash partition of the source's keys; keys outside that
-     * partition are kept.
+     * Deletes the keys that the source is known to lack. A set that was too large for the heap covers only some hashes of the source's
+     * keys; it knows nothing of keys with other hashes, which are kept.
      */
     public void deleteAllExcept(KeyHashSet sourceKeys) throws RetryLaterException, InterruptedException {
         newScan(Databases.ALL, (primary, database, keys) -> {
@@ -82,7 +78,7 @@ public final class TargetSweep {
                 .run();
     }
 
-    /** Deletes the keys of {@code targetKeys} that the source is known to lack. Scans the target only if that list is incomplete. */
+    /** As {@link #deleteAllExcept(KeyHashSet)}, from a list of the target's keys. Scans the target only if that list is incomplete. */
     public void deleteAllExcept(KeyHashSet sourceKeys, KeyList targetKeys)
             throws RetryLaterException, InterruptedException {
         Map<TargetNode, List<byte[]>> page = new HashMap<>();
@@ -92,6 +88,7 @@ public final class TargetSweep {
         for (Iterator<DatabaseKey> keys = targetKeys.keys(); keys.hasNext(); ) {
             DatabaseKey key = keys.next();
             if (sourceKeys.isKnownAbsent(key.database(), key.name().duplicate())) {
+                // A page has the keys of one database, grouped by node.
                 if (key.database() != database || ++count % pageSize == 0) {
                     removeAndClear(page, database);
                     database = key.database();
@@ -137,7 +134,6 @@ public final class TargetSweep {
         return !hasMore && !found[0];
     }
 
-    /** Decides on the expiry time of a key. */
     public interface ExpiryRewriter {
         /** The time to write in place of this one; negative to leave it. */
         long rewrite(int database, byte[] key, long expireAtMillis);
@@ -158,8 +154,7 @@ public final class TargetSweep {
     /** Removes the grace from some keys in the selected database of one node. */
     public static void removeGrace(TargetNode primary, List<byte[]> keys)
             throws RetryLaterException, InterruptedException {
-        // The rewriter ignores the database, so -1 is a placeholder.
-        rewriteExpiries(primary, -1, keys, TargetSweep::withoutGrace);
+        rewriteExpiries(primary, /* database= */ -1, keys, TargetSweep::withoutGrace); // withoutGrace needs no database
     }
 
     private static void rewriteExpiries(TargetNode primary, int database, List<byte[]> keys, ExpiryRewriter rewriter)
@@ -188,7 +183,7 @@ public final class TargetSweep {
         if (expiryQuery == ExpiryQuery.ABSOLUTE) {
             int[] index = {0};
             Consumer<Reply> receiver = reply -> expiresAtMillis[index[0]++] = reply.number(ExpiryQuery.NO_SUCH_KEY);
-            callForEach(primary, keys, expiryQuery.command(), null, receiver);
+            callForEach(primary, keys, expiryQuery.command(), /* extraArguments= */ null, receiver);
         } else {
             List<ExpiryQuery.PendingExpiry> pending =
                     keys.stream().map(key -> expiryQuery.send(node, key)).toList();
@@ -205,14 +200,10 @@ public final class TargetSweep {
     }
 
     private static void remove(TargetNode primary, List<byte[]> keys) throws RetryLaterException, InterruptedException {
-        callForEach(primary, keys, UNLINK, null, _ -> {});
+        callForEach(primary, keys, UNLINK, /* extraArguments= */ null, _ -> {});
     }
 
-    /**
-     * Sends a command for each of these keys, all at once, and waits for the replies.
-     *
-     * @param extraArguments the argument after each key; null for none
-     */
+    /** Pipelines {@code command key [extraArgument]} for each key, and waits for the replies. Throws if one is an error. */
     private static void callForEach(
             TargetNode primary,
             List<byte[]> keys,
