@@ -51,16 +51,17 @@ public final class ChangeFeed implements AutoCloseable {
         CompletableFuture<ServerLink> open(ServerLink.Listener events);
     }
 
-    /** The underlying asynchronous connection. This class decodes its raw input, in which replies and notifications are mixed. */
+    /** Its input is read raw and decoded here, since notifications come between the replies, which the link itself cannot handle. */
     private final ServerLink link;
 
     private final Listener listener;
+    /** False until {@code open} has succeeded, and again after {@code close}. */
     private volatile boolean notifiesDisconnect;
 
     // Confined to the event loop.
     private final ReplyDecoder decoder = new ReplyDecoder(MAX_KEY_BYTES, /* resp3= */ true);
     private final ArrayDeque<CompletableFuture<Reply>> unanswered = new ArrayDeque<>();
-    private boolean streaming;
+    private boolean isInputRaw;
     private @Nullable Message closeReason;
 
     private ChangeFeed(ServerLink link, Listener listener) {
@@ -107,7 +108,6 @@ public final class ChangeFeed implements AutoCloseable {
             throws RetryLaterException, InterruptedException {
         CompletableFuture<Message> disconnect = new CompletableFuture<>();
         CompletableFuture<ServerLink> opening = connector.open(disconnect::complete);
-        boolean started = false;
         try {
             ServerLink link = ServerAccess.await(opening, node, timeout);
             ChangeFeed feed = new ChangeFeed(link, listener);
@@ -120,22 +120,20 @@ public final class ChangeFeed implements AutoCloseable {
                 }
             }
             feed.notifiesDisconnect = true;
-            // The listener was not notified of a disconnect before this point.
+            // A loss before this point has not reached the listener, so the caller must learn of it.
             if (link.isLost()) {
                 throw new RetryLaterException(Message.of("sync.server.feed-closed", node));
             }
-            started = true;
             return feed;
-        } finally {
-            if (!started) {
-                var _ = opening.thenAccept(ServerLink::close);
-            }
+        } catch (Throwable e) {
+            var _ = opening.thenAccept(ServerLink::close);
+            throw e;
         }
     }
 
     /**
-     * Completes, on the event loop, when the listener has received every change that the node made before this call. Fails if the
-     * feed breaks or is closed first. It has no time limit.
+     * Completes, on the event loop, when the listener has received every change that the node made before this call. Fails if the feed
+     * breaks or is closed first. It has no time limit.
      */
     public CompletableFuture<Void> fence() {
         // A server sends notifications at the end of an event loop iteration, after its reply to a PING of the same
@@ -164,14 +162,13 @@ public final class ChangeFeed implements AutoCloseable {
                 return;
             }
             unanswered.add(reply);
-            // The first command switches the connection to raw input, which onBytes() decodes. So later commands tell
-            // the connection to expect 0 replies.
-            if (streaming) {
+            // The first command switches the link to raw input. From then on onBytes() decodes all replies.
+            if (isInputRaw) {
                 ByteBuf request = link.buffer(64);
                 command.writeTo(request);
-                link.send(request, 0, _ -> {});
+                link.send(request, /* replies= */ 0, _ -> {});
             } else {
-                streaming = true;
+                isInputRaw = true;
                 link.stream(command, this::onBytes);
             }
         });
@@ -186,6 +183,7 @@ public final class ChangeFeed implements AutoCloseable {
         Reply reply;
         while ((reply = decoder.next(bytes)) != null) {
             List<Reply> parts = reply.elements();
+            // Tracking pushes [invalidate, keys]. An event is [pmessage, pattern, channel, key]. The rest are replies.
             if (parts.size() == 2 && "invalidate".equals(parts.get(0).string())) {
                 onInvalidate(parts.get(1));
             } else if (parts.size() == 4 && "pmessage".equals(parts.get(0).string())) {

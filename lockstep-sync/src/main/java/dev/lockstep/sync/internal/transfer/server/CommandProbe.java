@@ -11,7 +11,7 @@ import dev.lockstep.topology.internal.ErrorReplies;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Finds out whether a server refuses a command permanently, or only temporarily. */
+/** Finds out whether a server refuses a command permanently, or only temporarily. An unclear answer is tested three times. */
 public final class CommandProbe {
     /* Each service words its refusals differently, so only the transient errors can be listed. Any other error is a refusal if it persists.
      * Some proxies refuse without a reply: they close the connection, and answer PING on the next one. */
@@ -52,7 +52,7 @@ public final class CommandProbe {
     }
 
     /**
-     * How the node refuses, as text for the user; null if it does not.
+     * Runs the attempt, and returns how the node refuses, as text for the user; null if the attempt succeeds.
      *
      * @param command names what the attempt sends, without secrets
      * @throws RetryLaterException if that cannot be found out now
@@ -106,7 +106,7 @@ public final class CommandProbe {
         }
     }
 
-    /** A pause of writes also blocks PFCOUNT, which changes nothing if its key is missing. */
+    /** A command that tests whether writes are paused: a pause also blocks PFCOUNT, which changes nothing if its key is missing. */
     public static RespCommand harmlessWrite(int slot) {
         return RespCommand.of("PFCOUNT", MetadataKeys.UNNAMED.checkpointKey(slot) + ":none");
     }

@@ -58,12 +58,13 @@ public enum ExpiryQuery {
     /** Sends the query. The clock is read right after each key, or the time would be off by the network latency. */
     public PendingExpiry send(ServerConnection node, byte[] key) {
         RespCommand query = commandFor(key);
-        CompletableFuture<Reply> time = node.send(query);
+        CompletableFuture<Reply> expiry = node.send(query);
         CompletableFuture<Reply> clock = this == RELATIVE ? node.send(RespCommand.TIME) : null;
         return () -> toEpochMillis(
-                node.await(time, query), clock == null ? 0 : parseTimeMillis(node.await(clock, RespCommand.TIME)));
+                node.await(expiry, query), clock == null ? 0 : parseTimeMillis(node.await(clock, RespCommand.TIME)));
     }
 
+    /** Reads the seconds and microseconds of a reply to TIME; 0 for any other reply. */
     public static long parseTimeMillis(Reply time) {
         List<Reply> parts = time.elements();
         return parts.size() < 2

@@ -14,11 +14,12 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds out which commands a server permits, without running them. Each job lists its own commands. Confined to one thread.
+ * Finds out which commands a server permits, without running them. Confined to one thread.
  *
- * <p>There are two methods. {@code ACL DRYRUN} needs Redis 7.0 and a permission of its own. A server also checks a command's name, arity
- * and permissions when it queues it in a transaction, which is then never executed. That transaction may last until the connection
- * closes, so it must be the connection's last use.
+ * <p>There are two ways. {@code ACL DRYRUN} needs Redis 7.0 and a permission of its own. A server also checks a command's name, arity and
+ * permissions when it queues it in a transaction, which is then never executed. {@code classify} chooses a way by itself. A caller that
+ * wants the server's own words uses {@code dryRunAll} or {@code queueAll}. A transaction may stay open until the connection closes, so the
+ * probe must be the connection's last use.
  */
 public record PermissionProbe(ServerConnection server) {
 
@@ -53,37 +54,40 @@ public record PermissionProbe(ServerConnection server) {
                 user != null && !(server.callOrError(dryRun(user, RespCommand.of("PING"))) instanceof Reply.Failure);
         if (!hasDryRun && !beginTransaction()) {
             // Nothing can be probed, so only MULTI is reported as denied.
-            return new ServerFacts.Permissions(user, false, List.of("multi"), List.of(), List.of());
+            return new ServerFacts.Permissions(user, /* keysDenied= */ false, List.of("multi"), List.of(), List.of());
         }
         Map<Verdict, List<String>> names = new EnumMap<>(Verdict.class);
         for (RespCommand command : commands) {
             String name = aclName(command);
             Verdict verdict;
             if (hasDryRun) {
-                verdict = verdictOf(server.callOrError(dryRun(String.valueOf(user), command)), true);
+                verdict = verdictOf(server.callOrError(dryRun(String.valueOf(user), command)), /* isDryRun= */ true);
             } else if (name.equals("multi") || name.equals("exec")) {
                 verdict = Verdict.PERMITTED; // MULTI was executed, and EXEC goes with it
             } else {
-                verdict = NOT_QUEUED.contains(name) ? Verdict.UNKNOWN : verdictOf(server.callOrError(command), false);
+                verdict = NOT_QUEUED.contains(name)
+                        ? Verdict.UNKNOWN
+                        : verdictOf(server.callOrError(command), /* isDryRun= */ false);
             }
             names.computeIfAbsent(verdict, _ -> new ArrayList<>()).add(name);
         }
         if (!hasDryRun) {
             server.callOrError("DISCARD");
         }
-        Function<Verdict, List<String>> with = verdict ->
+        Function<Verdict, List<String>> namesWith = verdict ->
                 names.getOrDefault(verdict, List.of()).stream().distinct().toList();
         return new ServerFacts.Permissions(
                 user,
                 names.containsKey(Verdict.KEY_DENIED),
-                with.apply(Verdict.DENIED),
-                with.apply(Verdict.ABSENT),
-                with.apply(Verdict.UNKNOWN));
+                namesWith.apply(Verdict.DENIED),
+                namesWith.apply(Verdict.ABSENT),
+                namesWith.apply(Verdict.UNKNOWN));
     }
 
+    /** A queued command is denied by a NOPERM error. ACL DRYRUN instead replies with a plain text: OK, or the reason for the denial. */
     private static Verdict verdictOf(Reply reply, boolean isDryRun) {
         return switch (reply) {
-            // A cluster node checks slots after the name and the permissions.
+            // A cluster node checks slots last, so a complaint about slots shows that the command is permitted.
             case Reply.Failure failure
             when failure.code().isRedirect() || failure.text().startsWith("CROSSSLOT") -> Verdict.PERMITTED;
             case Reply _ when textOf(reply).contains("permissions to access") -> Verdict.KEY_DENIED;

@@ -52,13 +52,13 @@ public final class PsyncName {
         return new PsyncName(byNode.getOrDefault(node, name), Map.of());
     }
 
-    /** The node of a shard to replicate from. Those with a name of their own come first, since the others may refuse. */
+    /** The node of a shard to replicate from. Nodes with their own PSYNC name come first, since the others may refuse PSYNC. */
     public Optional<NodeAddress> nodeToReplicate(Shard shard) {
         return ShardNodes.nodeToReplicate(shard, byNode::containsKey)
                 .or(() -> ShardNodes.nodeToReplicate(shard, node -> true));
     }
 
-    /** Whether a replica has a name of its own, and its primary has none. */
+    /** Whether a replica has its own PSYNC name, and its primary has none and so may refuse PSYNC. */
     public boolean isConfiguredOnlyForReplica(NodeAddress replica, @Nullable Node primary) {
         return byNode.containsKey(replica) && primary != null && !byNode.containsKey(primary.address());
     }

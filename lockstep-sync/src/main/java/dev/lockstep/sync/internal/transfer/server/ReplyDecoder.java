@@ -24,6 +24,7 @@ final class ReplyDecoder {
 
     private static final byte[] OK = "+OK".getBytes(StandardCharsets.US_ASCII);
     private static final byte[] QUEUED = "+QUEUED".getBytes(StandardCharsets.US_ASCII);
+    // For the fast path: the bytes of frequent replies as big-endian numbers. DIGIT_LINE has 0 in place of the digit.
     private static final long OK_LINE = packed("+OK\r\n");
     private static final long QUEUED_PREFIX = packed("+QUEUED\r");
     private static final long DIGIT_LINE = packed(":\0\r\n");
@@ -33,7 +34,7 @@ final class ReplyDecoder {
 
     private byte[] line = new byte[128];
     private int lineLength;
-    /** The string that is being received; null outside of one. */
+    /** The string that is being received, with its CRLF; null outside of one. */
     private byte @Nullable [] bulk;
 
     private int bulkLength;
@@ -53,13 +54,10 @@ final class ReplyDecoder {
 
     /** @param maxBulkBytes how long a string may be, in bytes */
     ReplyDecoder(int maxBulkBytes) {
-        this(maxBulkBytes, false);
+        this(maxBulkBytes, /* resp3= */ false);
     }
 
-    /**
-     * @param resp3 whether to accept the RESP3 types that client tracking needs: null, pushes and maps. The last two are returned as
-     *     arrays.
-     */
+    /** @param resp3 whether to accept the RESP3 types that client tracking needs: null, and pushes and maps, which become arrays */
     ReplyDecoder(int maxBulkBytes, boolean resp3) {
         this.maxBulkBytes = maxBulkBytes;
         this.resp3 = resp3;
@@ -97,7 +95,7 @@ final class ReplyDecoder {
             return null;
         }
         long first = in.getLong(at);
-        if (first >>> 24 == OK_LINE) {
+        if (first >>> 24 == OK_LINE) { // the first five bytes
             in.readerIndex(at + 5);
             return Reply.Status.OK;
         }
@@ -105,6 +103,7 @@ final class ReplyDecoder {
             in.readerIndex(at + 9);
             return Reply.Status.QUEUED;
         }
+        // Tests the first four bytes for ":", a digit and CRLF.
         int digit = (int) (first >>> 48 & 0xff) - '0';
         if ((first >>> 32 & 0xff00ffffL) == DIGIT_LINE && digit >= 0 && digit <= 9) {
             in.readerIndex(at + 4);

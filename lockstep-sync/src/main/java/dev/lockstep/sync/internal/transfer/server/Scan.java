@@ -48,7 +48,7 @@ public final class Scan {
         return next(node, PAGE_KEYS);
     }
 
-    /** For a scan of all keys: the higher the latency, the more keys a page has. */
+    /** As {@code next}, for a caller that reads to the end: the higher the latency, the more keys a page has. */
     public List<byte[]> nextLarge(ServerConnection node) throws RetryLaterException, InterruptedException {
         return next(node, node.roundTripTime().scaleBatchSize(PAGE_KEYS));
     }

@@ -44,33 +44,35 @@ public final class ServerAccess implements AutoCloseable {
         T run(ServerConnection server) throws RetryLaterException, InterruptedException;
     }
 
-    private sealed interface State {
+    /** Where the topology comes from: a running watcher, or a fixed value for {@link #ofLost}. */
+    private sealed interface TopologySource {
         Topology topology();
     }
 
-    private record Watched(TopologyWatcher watcher) implements State {
+    private record Watched(TopologyWatcher watcher) implements TopologySource {
         @Override
         public Topology topology() {
             return watcher.current();
         }
     }
 
-    private record Lost(Topology topology) implements State {}
+    private record Lost(Topology topology) implements TopologySource {}
 
     private final Deployment deployment;
-    private final State state;
+    private final TopologySource topologySource;
     private final DeadPrimaryDisconnector disconnector;
     private final EventLoops loops;
+    /** Closes what this instance owns. Views share the watcher or the event loops, and leave those open. */
     private final Runnable closer;
 
     private ServerAccess(
             Deployment deployment,
-            State state,
+            TopologySource topologySource,
             DeadPrimaryDisconnector disconnector,
             EventLoops loops,
             Runnable closer) {
         this.deployment = deployment;
-        this.state = state;
+        this.topologySource = topologySource;
         this.disconnector = disconnector;
         this.loops = loops;
         this.closer = closer;
@@ -100,7 +102,7 @@ public final class ServerAccess implements AutoCloseable {
     }
 
     /**
-     * Stands for a deployment that is gone: its shards have no primaries, so nothing ever connects.
+     * Stands for a source that is gone, so that its spool can still be applied. Its shards have no primaries, so nothing connects.
      *
      * @param versions the release of each shard's servers, by the shard's name
      */
@@ -110,30 +112,28 @@ public final class ServerAccess implements AutoCloseable {
                 Deployment.parse((mode == Deployment.Mode.CLUSTER ? "redis-cluster" : "redis") + "://source.invalid");
         List<Shard> shards = new ArrayList<>();
         versions.forEach((name, version) -> {
+            // An unreachable replica, which only carries the version.
             Node lost = new Node(deployment.seeds().getFirst(), null, null, false, "lost", version, false);
             shards.add(new Shard(name, List.of(), 0, null, List.of(lost)));
         });
-        State state = new Lost(new Topology(0, shards));
-        return onNewLoops(deployment, state, new DeadPrimaryDisconnector(), "lockstep-source", () -> {});
+        TopologySource topologySource = new Lost(new Topology(0, shards));
+        return onNewLoops(deployment, topologySource, new DeadPrimaryDisconnector(), "lockstep-source", () -> {});
     }
 
-    /**
-     * Returns an instance that shares the topology but has its own event loops, so that the two do not delay each other. The caller closes
-     * it.
-     */
+    /** Returns a view with the same topology but its own event loops, so that the two do not delay each other. The caller closes it. */
     public ServerAccess withOwnLoops(String threadName) {
-        return onNewLoops(deployment, state, disconnector, threadName, () -> {});
+        return onNewLoops(deployment, topologySource, disconnector, threadName, () -> {});
     }
 
     private static ServerAccess onNewLoops(
             Deployment deployment,
-            State state,
+            TopologySource topologySource,
             DeadPrimaryDisconnector disconnector,
             String threadName,
             Runnable alsoClose) {
         EventLoops loops = new EventLoops(
                 threadName, Math.min(MAX_LOOPS, Runtime.getRuntime().availableProcessors()));
-        return new ServerAccess(deployment, state, disconnector, loops, () -> {
+        return new ServerAccess(deployment, topologySource, disconnector, loops, () -> {
             loops.close();
             alsoClose.run();
         });
@@ -141,7 +141,7 @@ public final class ServerAccess implements AutoCloseable {
 
     /** Returns a view that uses the credentials, TLS settings and timeouts of {@code other}. It works until this instance is closed. */
     public ServerAccess withLoginOf(Deployment other) {
-        return new ServerAccess(other, state, disconnector, loops, () -> {});
+        return new ServerAccess(other, topologySource, disconnector, loops, () -> {});
     }
 
     public Deployment deployment() {
@@ -154,7 +154,7 @@ public final class ServerAccess implements AutoCloseable {
     }
 
     public Topology topology() {
-        return state.topology();
+        return topologySource.topology();
     }
 
     /** The shards as they are now. Some may have no slots yet. */
@@ -206,13 +206,13 @@ public final class ServerAccess implements AutoCloseable {
 
     /** Whether a server of another deployment answers at this address. */
     public boolean isStray(NodeAddress address) {
-        return state instanceof Watched watched
+        return topologySource instanceof Watched watched
                 && watched.watcher.strayAddresses().contains(address);
     }
 
     /** Makes the topology check a node again. */
     public void suspect(NodeAddress node, String reason) {
-        if (state instanceof Watched watched) {
+        if (topologySource instanceof Watched watched) {
             watched.watcher.suspect(node, reason);
         }
     }
@@ -282,7 +282,7 @@ public final class ServerAccess implements AutoCloseable {
         return connections;
     }
 
-    /** Waits for the link with an index, and puts it to use. */
+    /** Waits until the link at an index has connected, and hands it to its user. */
     @FunctionalInterface
     public interface LinkInitializer {
         void initialize(int index) throws RetryLaterException, InterruptedException;
@@ -291,15 +291,13 @@ public final class ServerAccess implements AutoCloseable {
     /** Initializes each link. If that fails for one, closes all, including those that connect later. */
     public static void initializeAllOrClose(List<CompletableFuture<ServerLink>> links, LinkInitializer initializer)
             throws RetryLaterException, InterruptedException {
-        int initialized = 0;
         try {
-            for (; initialized < links.size(); initialized++) {
-                initializer.initialize(initialized);
+            for (int i = 0; i < links.size(); i++) {
+                initializer.initialize(i);
             }
-        } finally {
-            if (initialized < links.size()) {
-                links.forEach(link -> link.thenAccept(ServerLink::close));
-            }
+        } catch (Throwable e) {
+            links.forEach(link -> link.thenAccept(ServerLink::close));
+            throw e;
         }
     }
 

@@ -24,6 +24,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * A blocking wrapper around an asynchronous connection to one server ({@code ServerLink}). It never reconnects. Callers can rely on
  * database 0 being selected, and must leave it selected. Confined to one thread.
+ *
+ * <p>{@code send} does not wait, {@code await} waits for what was sent, and {@code call} does both. Error replies are thrown, except by the
+ * methods that end in {@code OrError} or {@code All}, which return them.
  */
 public final class ServerConnection implements Primaries.Connection {
 
@@ -72,7 +75,6 @@ public final class ServerConnection implements Primaries.Connection {
         return requireSuccess(awaitOrError(reply, command), command);
     }
 
-    /** As {@link #await}, but returns an error reply instead of throwing. */
     public Reply awaitOrError(CompletableFuture<Reply> reply, RespCommand command)
             throws RetryLaterException, InterruptedException {
         try {
@@ -95,17 +97,14 @@ public final class ServerConnection implements Primaries.Connection {
         return reply;
     }
 
-    /** Throws if the reply is an error that a retry may not get. Other errors are left to the caller. */
+    /** Throws if the reply is a transient error. Other errors are left to the caller. */
     public void throwIfTransient(Reply reply, RespCommand command) throws RetryLaterException {
         if (reply instanceof Reply.Failure failure && failure.isTransient()) {
             requireSuccess(failure, command);
         }
     }
 
-    /**
-     * Advice for a NOPERM error. None if a discarded transaction gives NOPERM as its reason: the missing permission may be that of another
-     * command.
-     */
+    /** Advice for a NOPERM error. An EXECABORT that quotes NOPERM gets none, since another command may lack the permission. */
     static String advice(RespCommand command, Reply.Failure failure) {
         if (!failure.text().startsWith("NOPERM")) {
             return "";
@@ -118,7 +117,6 @@ public final class ServerConnection implements Primaries.Connection {
         return "; grant the user permission to run " + name;
     }
 
-    /** Sends a command, and waits as {@link #await} does. */
     public Reply call(RespCommand command) throws RetryLaterException, InterruptedException {
         return await(send(command), command);
     }
@@ -132,7 +130,6 @@ public final class ServerConnection implements Primaries.Connection {
         return call("GET", key).string();
     }
 
-    /** Sends a command and waits for its reply, which may be an error. */
     public Reply callOrError(RespCommand command) throws RetryLaterException, InterruptedException {
         return awaitOrError(send(command), command);
     }
@@ -144,18 +141,17 @@ public final class ServerConnection implements Primaries.Connection {
     /** Sends commands, at least one, as a pipeline. All but the last go in one write. */
     public CompletableFuture<List<Reply>> sendAll(List<RespCommand> commands) {
         List<Reply> replies = new ArrayList<>();
-        List<RespCommand> first = commands.subList(0, commands.size() - 1);
-        if (!first.isEmpty()) {
+        List<RespCommand> allButLast = commands.subList(0, commands.size() - 1);
+        if (!allButLast.isEmpty()) {
             ByteBuf out = link.buffer(
-                    first.stream().mapToInt(RespCommand::maxEncodedBytes).sum());
+                    allButLast.stream().mapToInt(RespCommand::maxEncodedBytes).sum());
             RespBuffer encodeBuffer = new RespBuffer();
-            first.forEach(command -> command.writeTo(encodeBuffer, out));
+            allButLast.forEach(command -> command.writeTo(encodeBuffer, out));
             encodeBuffer.drainTo(out);
-            link.send(out, first.size(), replies::add);
+            link.send(out, allButLast.size(), replies::add);
         }
-        // The last command goes through call(), whose future fails if the connection is lost. send() would not report
-        // that.
-        return link.call(commands.get(first.size())).thenApply(last -> {
+        // Only link.call() reports a lost connection, so the last command goes that way.
+        return link.call(commands.getLast()).thenApply(last -> {
             replies.add(last);
             return replies;
         });
@@ -167,11 +163,12 @@ public final class ServerConnection implements Primaries.Connection {
      */
     public List<Reply> awaitAll(CompletableFuture<List<Reply>> replies)
             throws RetryLaterException, InterruptedException {
-        for (int idleChecks = 0; idleChecks < PROGRESS_CHECKS; idleChecks = link.pollProgress() ? 0 : idleChecks + 1) {
+        int idleChecks = 0;
+        while (idleChecks < PROGRESS_CHECKS) {
             try {
                 return replies.get(timeout.toNanos() / PROGRESS_CHECKS, TimeUnit.NANOSECONDS);
             } catch (TimeoutException e) {
-                // the loop checks whether bytes have moved meanwhile
+                idleChecks = link.pollProgress() ? 0 : idleChecks + 1;
             } catch (ExecutionException e) {
                 throw RetryLaterException.unanswered(Message.from(RetryLaterException.of(e)));
             }
@@ -179,7 +176,6 @@ public final class ServerConnection implements Primaries.Connection {
         throw RetryLaterException.unanswered(Message.of("sync.server.silent", node(), timeout.toMillis()));
     }
 
-    /** {@link #sendAll} and {@link #awaitAll}. */
     public List<Reply> callAll(List<RespCommand> commands) throws RetryLaterException, InterruptedException {
         return awaitAll(sendAll(commands));
     }
@@ -252,6 +248,7 @@ public final class ServerConnection implements Primaries.Connection {
         }
     }
 
+    /** Returns to database 0 from this database. */
     public void resetDatabase(int database) throws RetryLaterException, InterruptedException {
         if (database != 0) {
             call(RespCommand.select(0));

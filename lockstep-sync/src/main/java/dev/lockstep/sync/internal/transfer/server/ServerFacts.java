@@ -50,7 +50,7 @@ public record ServerFacts(
         static final Permissions NOT_CHECKED = new Permissions(null, false, List.of(), List.of(), List.of());
     }
 
-    /** The facts in a reply to {@code INFO}; none if it is an error. */
+    /** Only INFO, which is empty if the reply is an error, and settings. The checks before a copy fill in the other components. */
     public static ServerFacts of(NodeAddress address, Reply reply, Map<String, String> config) {
         return new ServerFacts(address, reply.info(), config, null, null, 0, 0, Permissions.NOT_CHECKED);
     }

@@ -39,11 +39,11 @@ import org.jspecify.annotations.Nullable;
  * which must not be blocked.
  */
 public final class ServerLink {
-    /* Each write is a batch of requests whose replies go to one receiver, so a batch costs one entry in the queue. A command such
-     * as PSYNC ends that: from its reply on, all input is one stream of bytes.
+    /* Each write is a batch of requests whose replies go to one receiver, so a batch costs one entry in the queue of expected replies.
+     * stream() is for commands such as PSYNC: from their reply on, all input goes undecoded to one receiver.
      *
-     * The loss of the connection is reported once, after the last reply. The server may or may not have executed the unanswered
-     * requests; their sender knows which they were. */
+     * The loss of the connection is reported once, after the last reply. The server may or may not have executed the unanswered requests;
+     * their sender knows which they were. */
 
     /** How long a string in a reply may be. Replies are small, except DUMP and values that a comparison reads. */
     private static final int MAX_BULK_BYTES = 1 << 30;
@@ -92,8 +92,8 @@ public final class ServerLink {
     // Confined to the event loop.
     private final ReplyDecoder decoder = new ReplyDecoder(MAX_BULK_BYTES);
     private final ArrayDeque<Expected> expected = new ArrayDeque<>();
-    /** The futures of {@link #call} that wait for their replies. */
-    private final ArrayDeque<CompletableFuture<Reply>> pending = new ArrayDeque<>();
+    /** The futures of {@link #call}, which unlike other receivers must be failed if the connection is lost. */
+    private final ArrayDeque<CompletableFuture<Reply>> pendingCalls = new ArrayDeque<>();
 
     private @Nullable Runnable onReady;
 
@@ -103,17 +103,19 @@ public final class ServerLink {
     private LongUnaryOperator pauseAfterRead = bytes -> 0;
 
     private long currentReadBytes;
-    private boolean usedSinceIdleCheck;
-    /** Whether the last write expected no reply, and so may be only a part of a request, which a PING would corrupt. */
-    private boolean mayEndMidRequest;
 
-    /** Whether a MULTI is open, in which a keep-alive PING would be queued. */
+    // A keep-alive PING is sent only if none of these is set. It would corrupt a request that is half written, as one
+    // may be after a write that expects no reply. After MULTI it would be queued.
+    private boolean usedSinceIdleCheck;
+    private boolean mayEndMidRequest;
     private boolean isInTransaction;
 
-    /** What has closed the connection, if that was an error of this process. It leaves a decoder in an unknown state. */
+    /** The JVM error, such as a lack of memory, that has closed the connection. Nothing is decoded after it. */
     private volatile @Nullable Error error;
 
     private volatile State state = State.OPEN;
+
+    // What pollProgress() compares with.
     private final AtomicBoolean received = new AtomicBoolean();
     private final AtomicLong lastUnsentBytes = new AtomicLong();
 
@@ -127,7 +129,6 @@ public final class ServerLink {
     /** What the server owes for one write. */
     private sealed interface Expected {}
 
-    /** Outstanding replies, and their receiver. */
     private static final class Replies implements Expected {
         final Consumer<Reply> receiver;
         int missing;
@@ -159,7 +160,7 @@ public final class ServerLink {
         return roundTrips.estimate();
     }
 
-    /** The command with which callers read expiry times from this server: PEXPIRETIME by default, or PTTL. */
+    /** Only stored here, for the link's users: how this server is asked for expiry times. */
     ExpiryQuery expiryQuery() {
         return expiryQuery;
     }
@@ -177,12 +178,11 @@ public final class ServerLink {
         return state != State.OPEN;
     }
 
-    /** The error of this process that has closed the connection, such as a lack of memory; otherwise null. */
+    /** Null unless a JVM error has closed the connection. */
     public @Nullable Error error() {
         return error;
     }
 
-    /** Whether the connection is closed, and the server had answered all requests. */
     public boolean isClosedWithNothingPending() {
         return state == State.CLOSED_WITH_NOTHING_PENDING;
     }
@@ -194,7 +194,7 @@ public final class ServerLink {
 
     /** Whether any bytes were received, or a chunk of a long write was sent, since the last call. */
     public boolean pollProgress() {
-        // The promises of the writes cannot tell: with TLS, they all complete at the end.
+        // Watches Netty's buffer shrink, since with TLS the promises of all chunks complete only at the end.
         ChannelOutboundBuffer outbound = channel.unsafe().outboundBuffer();
         long unsent = outbound == null ? 0 : outbound.totalPendingWriteBytes();
         boolean sent = unsent < lastUnsentBytes.getAndSet(unsent);
@@ -215,9 +215,9 @@ public final class ServerLink {
             if (isLost()) {
                 result.completeExceptionally(noReplyError());
             } else {
-                pending.add(result);
+                pendingCalls.add(result);
                 sendCommand(command, reply -> {
-                    pending.remove();
+                    pendingCalls.remove();
                     result.complete(reply);
                 });
             }
@@ -262,7 +262,11 @@ public final class ServerLink {
      * @param receiver receives the replies in order, on the event loop. It is not notified if the connection is lost.
      */
     public void send(ByteBuf requests, int replies, Consumer<Reply> receiver) {
-        write(requests, replies == 0 ? null : new Replies(receiver, replies));
+        write(requests, expect(replies, receiver));
+    }
+
+    private static @Nullable Replies expect(int replies, Consumer<Reply> receiver) {
+        return replies == 0 ? null : new Replies(receiver, replies);
     }
 
     /**
@@ -354,11 +358,9 @@ public final class ServerLink {
         usedSinceIdleCheck = true;
         mayEndMidRequest = replies == null;
         if (wrapper != null) {
-            RequestWrapper.Wrapped wrapped =
-                    wrapper.wrap(requests, replies instanceof Replies batch ? batch.receiver : _ -> {});
-            flush(
-                    wrapped.requests(),
-                    wrapped.replies() == 0 ? null : new Replies(wrapped.receiver(), wrapped.replies()));
+            Consumer<Reply> receiver = replies instanceof Replies batch ? batch.receiver : _ -> {};
+            RequestWrapper.Wrapped wrapped = wrapper.wrap(requests, receiver);
+            flush(wrapped.requests(), expect(wrapped.replies(), wrapped.receiver()));
         } else {
             flush(requests, replies);
         }
@@ -408,6 +410,7 @@ public final class ServerLink {
         }
     }
 
+    /** Decodes one reply, and passes it to its receiver. Returns false if it is incomplete or was not expected. */
     private boolean dispatchReply(ByteBuf bytes, @Nullable Replies first) {
         Reply reply = decoder.next(bytes);
         if (reply == null) {
@@ -421,6 +424,7 @@ public final class ServerLink {
         if (--first.missing == 0) {
             expected.remove();
         }
+        // Any reply but QUEUED ends a transaction. The receiver of a MULTI's reply sets the flag again.
         isInTransaction = reply instanceof Reply.Status status && status.text().equals("QUEUED");
         first.receiver.accept(reply);
         return true;
@@ -449,7 +453,7 @@ public final class ServerLink {
         state = expected.isEmpty() ? State.CLOSED_WITH_NOTHING_PENDING : State.LOST;
         expected.clear();
         CompletableFuture<Reply> call;
-        while ((call = pending.poll()) != null) {
+        while ((call = pendingCalls.poll()) != null) {
             call.completeExceptionally(noReplyError());
         }
         listener.onClosed(reason());

@@ -38,11 +38,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Connects to the data nodes of one deployment, with its credentials, TLS settings and timeouts. Thread-safe. */
+/** Connects to the data nodes of one deployment: TCP, then TLS, AUTH and CLIENT SETNAME. Thread-safe. */
 public final class ServerLinkOpener {
 
-    private static final int LOW_WATER = 256 << 10;
-    private static final int HIGH_WATER = 1 << 20;
+    private static final WriteBufferWaterMark WATER_MARK = new WriteBufferWaterMark(256 << 10, 1 << 20);
     static final int MAX_READ_BYTES = 1 << 20;
 
     private static final AddressResolverGroup<?> RESOLVER = NameResolver.standard();
@@ -97,6 +96,7 @@ public final class ServerLinkOpener {
      */
     public CompletableFuture<ServerLink> open(
             EventLoopGroup loops, NodeAddress node, String name, ServerLink.Listener listener) {
+        // Tries the name's next address after any failure, except an error reply, which shows that a server was found.
         return NameResolver.connectToAnyAddress(
                 node,
                 () -> connect(loops, node, name, listener),
@@ -114,7 +114,7 @@ public final class ServerLinkOpener {
                 .resolver(RESOLVER)
                 .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, (int) Math.min(timeoutMillis, Integer.MAX_VALUE))
                 .option(ChannelOption.TCP_NODELAY, true)
-                .option(ChannelOption.WRITE_BUFFER_WATER_MARK, new WriteBufferWaterMark(LOW_WATER, HIGH_WATER))
+                .option(ChannelOption.WRITE_BUFFER_WATER_MARK, WATER_MARK)
                 .option(
                         ChannelOption.RECVBUF_ALLOCATOR,
                         new AdaptiveRecvByteBufAllocator(2048, 16 << 10, MAX_READ_BYTES))
@@ -147,7 +147,7 @@ public final class ServerLinkOpener {
         return attempt.result;
     }
 
-    /** Netty ends a connect error with the socket address, as in {@code Connection refused: localhost/127.0.0.1:6379}. */
+    /** Removes the socket address with which Netty ends a connect error, as in {@code Connection refused: localhost/127.0.0.1:6379}. */
     private static Message connectFailure(Throwable failure) {
         return Message.verbatim(
                 RetryLaterException.causesMessage(failure).toString().replaceAll(": \\S*/\\S+:\\d+", ""));
@@ -179,9 +179,9 @@ public final class ServerLinkOpener {
             }
         };
         link.sendCommand(RespCommand.of("AUTH", user, password), reply -> {
+            // Redis 5 and some proxies know no users.
             if (user.equals("default") && reply instanceof Reply.Failure failure && failure.is(ErrorCode.OTHER)) {
-                link.sendCommand(
-                        RespCommand.of("AUTH", password), authenticated); // Redis 5 and some proxies know no users
+                link.sendCommand(RespCommand.of("AUTH", password), authenticated);
             } else {
                 authenticated.accept(reply);
             }
@@ -200,7 +200,7 @@ public final class ServerLinkOpener {
         link.sendCommand(RespCommand.of("CLIENT", "SETNAME", name), named);
     }
 
-    /** One attempt to connect. A loss of the connection fails the attempt until it has succeeded. Confined to one event loop. */
+    /** One attempt to connect. A lost connection fails it; once it has succeeded, events go to the delegate. Confined to one loop. */
     private static final class Attempt implements ServerLink.Listener {
         final CompletableFuture<ServerLink> result = new CompletableFuture<>();
         private final NodeAddress node;

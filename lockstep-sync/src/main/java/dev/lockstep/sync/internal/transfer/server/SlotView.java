@@ -89,7 +89,7 @@ public record SlotView(
         return owned.get(slot) || importing.containsKey(slot);
     }
 
-    /** Whether it has given a slot to that node, or is migrating it there. */
+    /** Whether this primary has given a slot to that node, or is migrating it there. */
     public boolean migratesOrMigratedTo(int slot, String nodeId) {
         return nodeId.equals(migrating.get(slot)) || hasMigratedTo(slot, nodeId);
     }

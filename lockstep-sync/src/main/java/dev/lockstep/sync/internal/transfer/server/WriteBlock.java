@@ -10,12 +10,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Closes a deployment to writes, and reopens it. A closed server demands more replicas than it can have, so it answers writes with
- * {@code NOREPLICAS}, while reads, replication and sentinels go on. Replicas are closed too, since one may be promoted.
+ * {@code NOREPLICAS}, while reads, replication and sentinels go on. Replicas are closed too, since one may be promoted. An instance can
+ * {@code undo} what it has imposed; the static {@code lift} reopens whatever any process has closed.
  */
 public final class WriteBlock {
 
-    /* The value of min-replicas-to-write is a base plus the former value, so the setting itself tells how to restore it. A
-     * min-replicas-max-lag of 0 turns the check off; it is then raised, and the second base records that. */
+    /* min-replicas-to-write is set to BASE plus its former value, so the setting itself tells how to restore it: 2 becomes 1,000,002. A
+     * min-replicas-max-lag of 0 turns the check off. It is then raised to 1, which is recorded by adding BASE_WITHOUT_LAG instead. */
 
     private static final String MIN_REPLICAS = "min-replicas-to-write";
     private static final String MAX_LAG = "min-replicas-max-lag";
@@ -44,7 +45,7 @@ public final class WriteBlock {
         return minReplicas >= BASE && minReplicas < BASE_WITHOUT_LAG + BASE;
     }
 
-    /** Whether a primary shows that it is closed. */
+    /** Whether any primary is closed; false if the primaries do not show their settings. */
     public static boolean isBlocked(ServerAccess deployment) throws RetryLaterException, InterruptedException {
         try {
             return deployment
@@ -68,8 +69,8 @@ public final class WriteBlock {
         for (Node node : deployment.nodes().toList()) {
             if (node.reachable()) {
                 try (ServerConnection server = deployment.probe(node.address())) {
-                    // Only a server that would take a number complains of this value. Some services answer OK to
-                    // anything.
+                    // Sets an invalid value. A server that obeys CONFIG SET complains that it is no integer. Some
+                    // services answer OK to anything.
                     Reply reply = server.callOrError("CONFIG", "SET", MIN_REPLICAS, "none");
                     if (!(reply instanceof Reply.Failure failure)) {
                         return server + " ignores CONFIG SET";

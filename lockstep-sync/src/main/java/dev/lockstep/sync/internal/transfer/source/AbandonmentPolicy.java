@@ -4,7 +4,8 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Decides whether the server that a copy follows is abandoned. After a replica's promotion there may be two primaries: the followed one,
- * and the one that the source URI names. The followed one is abandoned if the application writes to the other. Does no I/O.
+ * and the one that the source URI names. The followed one is abandoned if the application writes to the other. If somebody then flushes it
+ * to clean up, that flush must not reach the target. Does no I/O.
  */
 final class AbandonmentPolicy {
 
@@ -36,11 +37,10 @@ final class AbandonmentPolicy {
         if (uriServer != Activity.UNREACHABLE) {
             uriAnsweredAtNanos = nowNanos;
         }
-        if (uriServer == Activity.WRITTEN) {
+        if (uriServer == Activity.WRITTEN) { // not FLUSHED: a clean-up does not show which server the application uses
             uriWrittenAtNanos = nowNanos;
             abandoned = true;
         }
-        // A flush is a clean-up, and does not show which server the application uses.
         long maxIdleNanos = followed == Activity.WRITTEN ? SETTLE_NANOS : MAX_IDLE_NANOS;
         abandoned &= nowNanos - uriWrittenAtNanos < maxIdleNanos && nowNanos - uriAnsweredAtNanos < SETTLE_NANOS;
         if (followed == Activity.FLUSHED) {

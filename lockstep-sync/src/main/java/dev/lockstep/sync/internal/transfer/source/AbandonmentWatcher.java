@@ -22,11 +22,12 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Detects that the source server that a copy or backup reads (the followed server) is abandoned: the application writes to another primary.
- * A flush of an abandoned server must not reach the target. Thread-safe.
+ * An operator may then flush the abandoned server, and that flush must not reach the target. A background thread polls, and the
+ * {@code check} methods poll again before anything destructive is applied. Thread-safe.
  *
  * <p>There are two cases. Either the copy has followed a promoted replica, while the application still uses the former primary that the URI
- * names. Or the URI's address now leads to another server. Only standalone sources are watched, since Sentinel and Redis Cluster demote a
- * second primary.
+ * names ({@code pairs}). Or new connections to the URI's address reach another server, while the copy's open ones stay with the followed
+ * server ({@code addressMoves}). Only standalone sources are watched, since Sentinel and Redis Cluster demote a second primary.
  */
 public final class AbandonmentWatcher implements AutoCloseable {
 
@@ -41,12 +42,11 @@ public final class AbandonmentWatcher implements AutoCloseable {
         final AbandonmentPolicy policy = new AbandonmentPolicy();
 
         final WriteProbe followedProbe = new WriteProbe(connections, /* runId= */ null);
-        /** For the former primary, which the source URI names. */
-        final WriteProbe uriProbe;
+        final WriteProbe formerProbe;
 
-        PrimaryPair(NodeAddress uriServer, NodeAddress followed) {
+        PrimaryPair(NodeAddress former, NodeAddress followed) {
             this.followed = followed;
-            this.uriProbe = new WriteProbe(connections, primaryRunIds.get(uriServer));
+            this.formerProbe = new WriteProbe(connections, primaryRunIds.get(former));
         }
     }
 
@@ -54,10 +54,6 @@ public final class AbandonmentWatcher implements AutoCloseable {
     private final String commandName;
     private final LongSupplier nanoClock;
     private final SourceNodes connections;
-    /**
-     * Detects the second case: new connections to the address reach another primary, while the copy's open connections stay with the
-     * followed server.
-     */
     private final SourceMoveDetector addressMoves;
 
     private final Thread thread =
@@ -66,7 +62,7 @@ public final class AbandonmentWatcher implements AutoCloseable {
     /** By the address of the former primary. */
     private final Map<NodeAddress, PrimaryPair> pairs = new HashMap<>();
 
-    /** The last run ID seen at each address that has been the followed primary. An entry is removed when its server becomes a replica. */
+    /** The last run ID at each address that this process has followed as primary, until it is seen as a replica. It reveals a restart. */
     private final Map<NodeAddress, @Nullable String> primaryRunIds = new HashMap<>();
 
     private boolean addressHasMoved;
@@ -135,26 +131,16 @@ public final class AbandonmentWatcher implements AutoCloseable {
         if (followed == null) {
             return; // the verdict stands until the next primary is known
         }
+        updatePrimaryRunIds(shard, followed);
         List<Node> formerPrimaries = formerPrimaries(shard, followed);
+        // Drops the pairs of servers that have changed their roles.
         pairs.keySet().retainAll(formerPrimaries.stream().map(Node::address).toList());
         pairs.values().removeIf(pair -> !pair.followed.equals(followed.address()));
         addressHasMoved = addressMoves.isAbandoned(followed);
         Message newProblem =
                 addressHasMoved ? Message.of("sync.source.address-moved", followed.address(), commandName) : null;
         for (Node former : formerPrimaries) {
-            PrimaryPair pair =
-                    pairs.computeIfAbsent(former.address(), address -> new PrimaryPair(address, followed.address()));
-            if (former.reachable() || pair.policy.isAbandoned()) {
-                Activity atFollowed = pair.followedProbe.poll(followed);
-                Activity atFormer = pair.uriProbe.poll(former);
-                pair.policy.update(atFormer, atFollowed, nanoClock.getAsLong());
-                if (atFormer != Activity.UNREACHABLE) {
-                    primaryRunIds.replace(former.address(), former.runId());
-                }
-            } else {
-                pairs.remove(former.address()); // otherwise an old flush would look recent when polling resumes
-            }
-            if (pair.policy.isAbandoned()) {
+            if (pollPair(former, followed).isAbandoned()) {
                 newProblem = Message.of("sync.source.two-primaries", former.address(), followed.address(), commandName);
             }
         }
@@ -168,17 +154,37 @@ public final class AbandonmentWatcher implements AutoCloseable {
         }
     }
 
-    /** The servers that the URI names and that may still act as primaries, other than the followed server. */
-    private List<Node> formerPrimaries(Shard shard, Node followed) {
+    /** Compares the writes at a former primary with those at the followed server, and returns the updated policy. */
+    private AbandonmentPolicy pollPair(Node former, Node followed) throws InterruptedException {
+        PrimaryPair pair =
+                pairs.computeIfAbsent(former.address(), address -> new PrimaryPair(address, followed.address()));
+        if (former.reachable() || pair.policy.isAbandoned()) {
+            Activity atFollowed = pair.followedProbe.poll(followed);
+            Activity atFormer = pair.formerProbe.poll(former);
+            pair.policy.update(atFormer, atFollowed, nanoClock.getAsLong());
+            if (atFormer != Activity.UNREACHABLE) {
+                primaryRunIds.replace(former.address(), former.runId());
+            }
+        } else {
+            pairs.remove(former.address()); // otherwise an old flush would look recent when polling resumes
+        }
+        return pair.policy;
+    }
+
+    private void updatePrimaryRunIds(Shard shard, Node followed) {
         primaryRunIds.put(followed.address(), followed.runId());
         for (Node node : shard.replicas()) {
             if (node.info() != null && node.info().role() != Role.PRIMARY) {
                 primaryRunIds.remove(node.address());
             }
         }
+    }
+
+    /** The servers that the URI names and that may still act as primaries, other than the followed server under any address. */
+    private List<Node> formerPrimaries(Shard shard, Node followed) {
         List<NodeAddress> seeds = source.deployment().seeds();
         return ShardNodes.formerPrimaries(shard, seeds)
-                // A URI may list a replica beside its primary, and somebody may have detached that replica.
+                // If the URI lists both, the other may be just a detached replica. It counts only if it was followed.
                 .filter(node -> !seeds.contains(followed.address()) || primaryRunIds.containsKey(node.address()))
                 .filter(node -> node.runId() == null || !node.runId().equals(followed.runId()))
                 .toList();
@@ -189,11 +195,7 @@ public final class AbandonmentWatcher implements AutoCloseable {
         return problem;
     }
 
-    /**
-     * Call it before a snapshot is applied. It polls first.
-     *
-     * @throws RetryLaterException while the followed server is abandoned
-     */
+    /** Call it before a snapshot is applied. Throws while the followed server is abandoned, or a flush is held back. */
     public synchronized void checkNotAbandoned() throws RetryLaterException, InterruptedException {
         poll();
         if (problem != null || isFlushBlocked) {
@@ -201,10 +203,7 @@ public final class AbandonmentWatcher implements AutoCloseable {
         }
     }
 
-    /**
-     * Call it before a flush is applied. If the followed server is abandoned, it throws, and keeps throwing until the other primary is
-     * demoted.
-     */
+    /** Call it before a flush is applied. Once it has thrown, it holds the flush back until the other primary is demoted. */
     public synchronized void checkBeforeFlush() throws RetryLaterException, InterruptedException {
         poll();
         if (problem != null || isFlushBlocked) {
@@ -219,7 +218,8 @@ public final class AbandonmentWatcher implements AutoCloseable {
      * @throws RetryLaterException while the followed server is abandoned, if it may have been flushed since
      */
     public void checkNotFlushed(boolean hasMissingKeys) throws RetryLaterException, InterruptedException {
-        if (problem == null && !isFlushBlocked && !(hasMissingKeys && isStandalone())) {
+        boolean needsPoll = problem != null || isFlushBlocked || (hasMissingKeys && isStandalone());
+        if (!needsPoll) {
             return;
         }
         synchronized (this) {

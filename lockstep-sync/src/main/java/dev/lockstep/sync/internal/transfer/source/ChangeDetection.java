@@ -56,26 +56,31 @@ public record ChangeDetection(Kind kind, boolean certain, String fallbackReason)
             throws RetryLaterException, InterruptedException {
         String noTracking = trackingRefusal(source, primaries);
         if (noTracking == null) {
-            return new ChangeDetection(Kind.TRACKING, true, "");
+            return new ChangeDetection(Kind.TRACKING, /* certain= */ true, "");
         }
         boolean certain = true;
         for (NodeAddress node : primaries) {
             try (ServerConnection probe = source.probe(node)) {
                 String flags = probe.setting(SETTING);
                 if (flags != null && !enablesAllEvents(flags)) {
-                    String noEvents = "the source's notify-keyspace-events is '" + flags + "' but must include E and A";
-                    return new ChangeDetection(Kind.NONE, false, noTracking + ", and " + noEvents);
+                    return none(
+                            noTracking,
+                            "the source's notify-keyspace-events is '" + flags + "' but must include E and A");
                 }
-                certain &= flags != null;
+                certain &= flags != null; // a service may hide the setting
             }
             CommandProbe.Attempt subscribe =
                     () -> ChangeFeed.events(source, node, IGNORE).close();
             String noEvents = CommandProbe.findRefusal(source, node, "PSUBSCRIBE", subscribe);
             if (noEvents != null) {
-                return new ChangeDetection(Kind.NONE, false, noTracking + ", and " + noEvents);
+                return none(noTracking, noEvents);
             }
         }
         return new ChangeDetection(Kind.EVENTS, certain, noTracking);
+    }
+
+    private static ChangeDetection none(String noTracking, String noEvents) {
+        return new ChangeDetection(Kind.NONE, /* certain= */ false, noTracking + ", and " + noEvents);
     }
 
     /** Describes the error with which a primary permanently refuses client tracking; null if all accept it. */

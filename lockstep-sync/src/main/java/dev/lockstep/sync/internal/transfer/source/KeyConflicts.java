@@ -20,7 +20,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds keys of a source primary that would collide in the target under the user's mapping of databases and key prefixes. It only reads.
+ * Finds keys of a source primary that would collide in the target under the user's mapping. It only reads. Two databases that are merged
+ * into one may have the same key, and a key whose prefix is renamed may get the name of another.
  */
 public final class KeyConflicts {
 
@@ -34,8 +35,10 @@ public final class KeyConflicts {
         if (selection.mapping().isIdentity()) {
             return null;
         }
+        // Each database is scanned, and its keys are looked up in the larger ones that it is merged with. The largest
+        // therefore needs no scan, unless prefixes can conflict.
         List<Integer> unscanned = new ArrayList<>(node.keyspace().stream()
-                .sorted(Comparator.comparingLong(Keyspace::keys)) // so the largest of merged databases needs no scan
+                .sorted(Comparator.comparingLong(Keyspace::keys))
                 .map(Keyspace::database)
                 .filter(selection::hasSourceDatabase)
                 .toList());
@@ -69,9 +72,8 @@ public final class KeyConflicts {
                     .filter(Objects::nonNull)
                     .forEach(conflicts::add);
             for (int other : merged) {
-                // Keeps the keys that exist in the other database, and then confirms that they still exist in this
-                // database.
-                for (byte[] key : existingKeys(node, database, existingKeys(node, other, keys))) {
+                List<byte[]> alsoInOther = existingKeys(node, other, keys);
+                for (byte[] key : existingKeys(node, database, alsoInOther)) { // a key may have been moved meanwhile
                     conflicts.add(describeCollision(key, database, other));
                 }
             }

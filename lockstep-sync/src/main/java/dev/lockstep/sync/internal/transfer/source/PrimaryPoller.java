@@ -17,17 +17,18 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Polls a shard's primary for its clock and replication offset, and for a copy of a cluster also for its slots. It runs on an event loop,
- * so it continues while the stream's reader is blocked. Thread-safe.
+ * Polls a shard's primary five times a second for its clock and replication offset, which date the writes of its stream. For a copy it also
+ * polls a cluster's slots, and saves the results in a file. It runs on an event loop, so it continues while the stream's reader is blocked.
+ * Thread-safe.
  */
 public final class PrimaryPoller implements AutoCloseable {
 
     private static final long INTERVAL_MILLIS = 200;
 
-    /** Extra polls are this far apart, or further if they would exceed the rate: the reply grows with the cluster. */
+    // The limits for pollSoon(). The second matters because the reply to CLUSTER NODES grows with the cluster.
     private static final long MIN_EXTRA_INTERVAL_MILLIS = 25;
-
     private static final int MAX_EXTRA_BYTES_PER_MILLI = 100;
+
     private static final int TICKS_BETWEEN_CONNECTS = 5;
     private static final String CLIENT_NAME = "lockstep-lag";
 
@@ -105,7 +106,8 @@ public final class PrimaryPoller implements AutoCloseable {
             return;
         }
         isExtraPollDue.set(false);
-        if (link != null && !link.isLost() && timeline.replyDelayMillis() == 0) {
+        boolean hasOverduePoll = timeline.replyDelayMillis() != 0;
+        if (link != null && !link.isLost() && !hasOverduePoll) {
             poll(link);
         }
     }
@@ -135,12 +137,13 @@ public final class PrimaryPoller implements AutoCloseable {
         }
     }
 
+    /** False if the link is lost, leads to a former primary, or has been silent for longer than the timeout. */
     private boolean isUsable(ServerLink open, @Nullable Node primary) {
+        long silentMillis = (idleTicks - 1) * INTERVAL_MILLIS;
         return !open.isLost()
                 && primary != null
                 && primary.address().equals(open.node())
-                && (idleTicks - 1) * INTERVAL_MILLIS
-                        <= source.deployment().timeout().toMillis();
+                && silentMillis <= source.deployment().timeout().toMillis();
     }
 
     /** Ignores a failure, because the topology reports an unreachable primary. */
@@ -166,7 +169,7 @@ public final class PrimaryPoller implements AutoCloseable {
         long sentNanos = nanoClock.getAsLong();
         lastPollNanos = sentNanos;
         timeline.onPollSent();
-        long[] serverMillis = {wallClockMillis.getAsLong()};
+        long[] serverMillis = {wallClockMillis.getAsLong()}; // the local clock stands in if TIME is refused
         if (!refusesTime) {
             open.sendCommand(RespCommand.TIME, reply -> {
                 if (reply instanceof Reply.Failure failure) {
@@ -202,6 +205,7 @@ public final class PrimaryPoller implements AutoCloseable {
         }
     }
 
+    /** Returns false if the reply to CLUSTER NODES is unusable. */
     private boolean recordSlots(Position position, long sentNanos, Reply nodes) {
         String text = nodes.string();
         if (text == null) {
@@ -210,8 +214,9 @@ public final class PrimaryPoller implements AutoCloseable {
         extraIntervalMillis =
                 Math.clamp(text.length() / MAX_EXTRA_BYTES_PER_MILLI, MIN_EXTRA_INTERVAL_MILLIS, INTERVAL_MILLIS);
         try {
-            if (polls.slots().record(position, sentNanos, text)) {
-                pollSoon(); // a promotion cannot order the writes that follow the last poll
+            boolean hasWritesDuringMove = polls.slots().record(position, sentNanos, text);
+            if (hasWritesDuringMove) {
+                pollSoon(); // if the source is lost, only polls tell in which order two shards wrote to a moving slot
             }
             return true;
         } catch (IllegalArgumentException e) {

@@ -12,8 +12,8 @@ import java.util.function.LongSupplier;
 import java.util.function.LongUnaryOperator;
 
 /**
- * What the polls of a shard's primary have shown. It is saved beside the shard's spool, because without the source nothing else dates the
- * buffered writes, or orders them among the shards. Thread-safe.
+ * What the polls of a shard's primary have shown. It is saved beside the shard's spool: if the source is lost, only the polls tell when the
+ * spooled writes ran, and in which order among the shards. Thread-safe.
  *
  * @param slots empty unless the source is a cluster
  */
@@ -34,7 +34,7 @@ public record PrimaryPolls(PrimaryTimeline timeline, SlotHistory slots) {
         timeline.onDissolved(end);
     }
 
-    /** The two clocks must have been read together. */
+    /** Monotonic times mean nothing to another process, so they are saved as wall-clock times. Read the two clocks together. */
     byte[] encode(String serverVersion, long nowNanos, long nowMillis) {
         LongUnaryOperator toMillis = nanos -> nowMillis - TimeUnit.NANOSECONDS.toMillis(nowNanos - nanos);
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();

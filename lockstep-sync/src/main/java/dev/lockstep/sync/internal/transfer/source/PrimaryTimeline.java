@@ -18,14 +18,16 @@ import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records when a shard's primary reached which replication offset. This dates a write wherever it is delayed: in a replica, on a link or
- * in the spool. Thread-safe.
+ * Records, from polls, when a shard's primary reached which replication offset. Thread-safe.
+ *
+ * <p>If one poll returns offset 100 and the next one 200, the write at 150 ran between them. That holds wherever the write is delayed
+ * afterwards: in a replica, on a link or in the spool. So the timeline gives the lag of a copy, and the time of each write.
  */
 public final class PrimaryTimeline {
 
     private static final int MAX_ENTRIES = 4_096;
 
-    /** So many of the latest entries are saved, and about as many of the others. */
+    /** {@link #writeTo} saves this many of the latest entries, and about as many of the older ones, evenly spaced. */
     private static final int SAVED_ENTRIES = 128;
 
     /** A reply that is this late may be queued behind writes, so the wait counts as lag. */
@@ -46,7 +48,7 @@ public final class PrimaryTimeline {
     private final TreeMap<Long, Span> spansByOffset = new TreeMap<>();
     private final ArrayDeque<Long> unansweredNanos = new ArrayDeque<>();
 
-    /** When the oldest poll was sent that was overdue at a disconnect; null once another poll is answered. */
+    /** When the poll was sent that was overdue at a disconnect, so that the lag keeps growing; null once another poll is answered. */
     private @Nullable Long stalledSinceNanos;
 
     private long lastReplyNanos;
@@ -65,7 +67,7 @@ public final class PrimaryTimeline {
         record(new Sample(position, unansweredNanos.remove(), serverMillis));
     }
 
-    /** Records the end of the stream of a shard that has dissolved. */
+    /** Records the end of the stream of a shard that has given away its last slot, and can no longer be polled. */
     public synchronized void onDissolved(Position end) {
         Sample previous = lastSampleUpTo(end.offset());
         record(new Sample(end, nanoClock.getAsLong(), previous == null ? 0 : previous.serverMillis()));
@@ -73,16 +75,9 @@ public final class PrimaryTimeline {
 
     private void record(Sample sample) {
         Position position = sample.position();
-        long serverMillis = sample.serverMillis();
-        // Higher offsets were lost in a failover or a restart.
-        NavigableMap<Long, Span> replaced = spansByOffset.tailMap(position.offset(), true);
-        Sample first = stalledSinceNanos == null ? sample : new Sample(position, stalledSinceNanos, serverMillis);
-        if (!replaced.isEmpty()) {
-            Sample earlier = replaced.firstEntry().getValue().first();
-            first = earlier.position().equals(position)
-                    ? earlier
-                    : new Sample(position, earlier.sentNanos(), serverMillis);
-        }
+        // The sample extends the entry with its offset. Higher offsets were lost in a failover or a restart.
+        NavigableMap<Long, Span> replaced = spansByOffset.tailMap(position.offset(), /* inclusive= */ true);
+        Sample first = firstSample(sample, replaced);
         stalledSinceNanos = null;
         lastReplyNanos = nanoClock.getAsLong();
         Span same = spansByOffset.get(position.offset());
@@ -93,6 +88,18 @@ public final class PrimaryTimeline {
         if (spansByOffset.size() > MAX_ENTRIES) {
             halveResolution();
         }
+    }
+
+    /** The start of a new entry. It keeps the time of a replaced entry or of a stalled poll, so that the lag is not understated. */
+    private Sample firstSample(Sample sample, NavigableMap<Long, Span> replaced) {
+        Position position = sample.position();
+        if (replaced.isEmpty()) {
+            return stalledSinceNanos == null ? sample : new Sample(position, stalledSinceNanos, sample.serverMillis());
+        }
+        Sample earlier = replaced.firstEntry().getValue().first();
+        return earlier.position().equals(position)
+                ? earlier
+                : new Sample(position, earlier.sentNanos(), sample.serverMillis());
     }
 
     /** Drops the entries that are closest to their predecessors, so that old and new writes are dated equally well. */
@@ -118,7 +125,7 @@ public final class PrimaryTimeline {
         unansweredNanos.clear();
     }
 
-    /** The age of the oldest write after this offset; 0 if there is no sign of one. */
+    /** The age of the oldest write after this offset. If no poll has shown one: the wait for an overdue poll, or else 0. */
     public synchronized long lagMillis(long offset) {
         Map.Entry<Long, Span> next = spansByOffset.higherEntry(offset);
         Long sinceNanos = next == null
@@ -129,7 +136,7 @@ public final class PrimaryTimeline {
 
     /** How long an overdue poll has waited for its reply; 0 if there is none. */
     public long replyDelayMillis() {
-        return lagMillis(Long.MAX_VALUE);
+        return lagMillis(Long.MAX_VALUE); // no write lies after that offset
     }
 
     /** How long the primary has not answered. */
@@ -152,16 +159,15 @@ public final class PrimaryTimeline {
         return entry == null ? null : entry.getValue().last();
     }
 
-    /** A time before which a stream, up to this offset, has every write of the primary; null if no poll shows one. */
+    /** A time such that the stream up to this offset has all of the primary's earlier writes; null if no poll shows one. */
     public @Nullable Long completeBeforeNanos(Generation generation, long offset) {
         Sample reached = lastSampleUpTo(offset);
-        // A primary that has restarted counts its offsets from an earlier point.
-        return reached != null
-                        && generation.hasPassed(
-                                reached.position().replicationId(),
-                                reached.position().offset())
-                ? (Long) reached.sentNanos()
-                : null;
+        if (reached == null) {
+            return null;
+        }
+        // The poll must belong to this stream, since a primary that has restarted repeats offsets.
+        Position position = reached.position();
+        return generation.hasPassed(position.replicationId(), position.offset()) ? (Long) reached.sentNanos() : null;
     }
 
     /** A time by which the write at this offset had run; null if no poll has reached the offset. */
@@ -180,7 +186,7 @@ public final class PrimaryTimeline {
                 .orElse(null);
     }
 
-    /** As {@link ArrivalTimes#partAt}, but with the time bounded by the primary's clock at the polls before and after the write. */
+    /** Estimates when the write at an offset ran: its arrival time, clamped to the primary's clock at the polls before and after it. */
     public synchronized ArrivalTimes.Part partAt(long offset, ArrivalTimes arrivals) {
         ArrivalTimes.Part part = arrivals.partAt(offset);
         Map.Entry<Long, Span> next = spansByOffset.ceilingEntry(offset);
@@ -206,7 +212,7 @@ public final class PrimaryTimeline {
                 out.writeBoolean(true);
                 out.writeUTF(span.last().position().replicationId());
                 out.writeLong(span.last().position().offset());
-                // Widened by the error of the conversion.
+                // The two local times are moved apart by a millisecond each, which covers the rounding.
                 out.writeLong(toMillis.applyAsLong(span.last().sentNanos()) - 1);
                 out.writeLong(span.last().serverMillis());
                 out.writeLong(toMillis.applyAsLong(span.answeredNanos()) + 1);
@@ -224,7 +230,7 @@ public final class PrimaryTimeline {
         }
     }
 
-    /** Drops what only concerns lower offsets. */
+    /** Drops the entries before the last one at or below this offset. */
     public synchronized void release(long offset) {
         Long floor = spansByOffset.floorKey(offset);
         if (floor != null) {

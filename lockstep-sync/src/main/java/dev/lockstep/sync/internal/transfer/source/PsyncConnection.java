@@ -37,19 +37,8 @@ import org.slf4j.LoggerFactory;
  */
 final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHandler {
 
-    /* The server treats this connection as a replica. That has side effects, because Lockstep can neither serve reads nor be promoted.
-     *
-     * Acknowledgements: WAIT counts the replicas that have acknowledged an offset, and FAILOVER promotes such a replica. A FAILOVER to
-     * Lockstep would make the primary refuse writes until it is aborted by hand. So a primary always gets offset 0, as does a node that
-     * refuses INFO. The cost is that an orderly shutdown of the primary waits for shutdown-timeout (10 s), unless that is turned off. A
-     * replica gets the true offset: it has neither WAIT nor FAILOVER, its shutdown waits a second at most, and it drops the connection when
-     * it is promoted. REPLCONF GETACK comes from a client's WAIT, and is not answered.
-     *
-     * min-replicas-to-write counts this connection at any offset. Only reading from a replica avoids that.
-     *
-     * Announced port: without one, INFO shows port 0, which clients skip or fail to reach. But Sentinel would list it as a replica that is
-     * down, until SENTINEL RESET. Sentinel ignores an invalid port, so an invalid port is announced in a Sentinel group. Elsewhere none is
-     * announced, because some clients fail to parse it in INFO. */
+    /* The server treats this connection as a replica, although Lockstep can neither serve reads nor be promoted. acknowledge() and
+     * INVALID_PORT hide it where they can. min-replicas-to-write still counts it; only reading from a replica avoids that. */
 
     private static final Logger LOG = LoggerFactory.getLogger(PsyncConnection.class);
 
@@ -65,7 +54,12 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
     /** Longer than the default repl-diskless-sync-delay. */
     private static final int REPORT_UNANSWERED_SECONDS = 15;
 
+    /**
+     * Announced in a Sentinel group. Sentinel ignores an invalid port, but would list the default, port 0, as a replica that is down, until
+     * SENTINEL RESET. Elsewhere no port is announced: clients skip or fail to reach port 0, but some fail to parse an invalid one in INFO.
+     */
     private static final String INVALID_PORT = "65536";
+
     private static final int FIRST_ACKNOWLEDGEMENTS = 20;
     private static final int FIRST_ACKNOWLEDGEMENT_MILLIS = 50;
 
@@ -81,23 +75,22 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
     private final Spool spool;
     private final SourceSettings settings;
     private final SourceListener listener;
-    /**
-     * Chooses the node, and reconnects. Its {@code onRefused}, {@code onConnectionLost} and {@code pause} end this connection and retry
-     * later; its {@code stop} is final.
-     */
+    /** Its {@code stop} is final. Its other callbacks also end this connection, but then try again on a node of its choice. */
     private final PsyncSource owner;
 
     private final PsyncDecoder decoder = new PsyncDecoder(this);
     private @Nullable ServerLink link;
+    /** The generation that this connection continues or has begun; null until PSYNC has one. */
     private @Nullable Generation generation;
+
     private Stage stage = Stage.HANDSHAKE;
-    private boolean hasReceived;
+    private boolean hasReceivedSinceTick;
     private int silentTicks;
-    /** The silent ticks in which the node had data to send. */
+    /** The silent ticks in a row in which other connections saw that the node had data to send. */
     private int ticksMissingData;
 
     private int ticksDetached;
-    private boolean saveFailed;
+    private boolean lastBgsaveFailed;
     /** Whether the node sends its shard's stream, by its INFO just before PSYNC. */
     private ReplicaFitness fitness = ReplicaFitness.FIT;
     /** Why this replica's keys may differ from its primary's; null if nothing suggests that. */
@@ -142,21 +135,17 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         });
     }
 
-    /**
-     * Reads INFO, on which the REPLCONF commands depend. If a replica must send a snapshot, also reads its primary's INFO to compare their
-     * key counts.
-     */
+    /** Reads INFO, on which the REPLCONF commands depend. A replica that must send a snapshot is first compared with its primary. */
     private void beginHandshake() {
         link().sendCommand(RespCommand.INFO, reply -> {
             InfoText info = reply.info();
-            saveFailed = "err".equals(info.field("rdb_last_bgsave_status"));
+            lastBgsaveFailed = "err".equals(info.field("rdb_last_bgsave_status"));
             ReplicationInfo replication = reply.replication();
             if (replication == null || replication.role() == Role.PRIMARY) {
                 sendHandshake(ReplicaHandshake.of(info));
             } else if (canResume(replication, info)) {
-                // Skips the primary's INFO: during that wait, the needed offset could drop out of the replica's
-                // backlog.
-                handshakeWithReplica(info, new InfoText(""));
+                // While waiting for the primary's INFO, the needed offset could drop out of the replica's backlog.
+                handshakeWithReplica(info, /* primary= */ new InfoText(""));
             } else {
                 owner.fetchPrimaryInfo(primary -> handshakeWithReplica(info, primary));
             }
@@ -169,9 +158,8 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         if (current == null || !current.canContinue() || !current.isContinuedBy(replication)) {
             return false;
         }
-        // The last offset that the node has under the spool's replication ID.
-        long last = replication.offsetIn(current.replicationId());
-        return current.endOffset() <= last
+        long lastOffsetAtNode = replication.offsetIn(current.replicationId());
+        return current.endOffset() <= lastOffsetAtNode
                 && current.endOffset() + 1 >= info.number("repl_backlog_first_byte_offset", 0);
     }
 
@@ -197,15 +185,15 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
             if (isEnded()) {
                 return;
             }
-            hasReceived = true;
+            hasReceivedSinceTick = true;
             serverInfo = reply.replication();
             fitness = serverInfo == null
                     ? ReplicaFitness.FIT
                     : ReplicaFitness.of(node, serverInfo, owner.nodes().primary());
             switch (fitness) {
                 case FIT -> psync();
-                // The node has branched off from the known primary, probably in a failover, so wait. Reading the old
-                // primary's last writes instead, which the failover discards, would force a full copy.
+                // The node has probably been promoted, so wait until the topology knows that. Reading the old primary's
+                // last writes instead, which the failover discards, would force a full copy.
                 case BRANCHED ->
                     loop.schedule(this::psyncWhenFit, settings.initialBackoff().toNanos(), TimeUnit.NANOSECONDS);
                 case FOREIGN -> leaveDetached();
@@ -242,7 +230,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
 
     private void sendThen(RespCommand command, Runnable then) {
         link().sendCommand(command, reply -> {
-            hasReceived = true;
+            hasReceivedSinceTick = true;
             if (reply instanceof Reply.Failure failure) {
                 onRefused(failure.text());
             } else if (!isEnded()) {
@@ -255,6 +243,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         return Objects.requireNonNull(link, "Not connected");
     }
 
+    /** Asks to continue the spool's stream if that is possible, and otherwise for a snapshot. */
     private void psync() {
         Generation current = spool.current();
         Generation resumed = null;
@@ -273,7 +262,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         } else {
             command = psync.command(resumed.replicationId(), Long.toString(resumed.endOffset() + 1));
         }
-        // Without the command, whose name is a secret if the server has renamed it.
+        // The command is not logged, since its name is a secret if the server has renamed it.
         LOG.debug("Waiting for {} to reply to PSYNC", node);
         link().stream(command, this::onBytes);
         loop.schedule(this::reportIfUnanswered, REPORT_UNANSWERED_SECONDS, TimeUnit.SECONDS);
@@ -290,7 +279,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         if (isEnded()) {
             return;
         }
-        hasReceived = true;
+        hasReceivedSinceTick = true;
         try {
             decoder.feed(bytes);
         } catch (IOException e) {
@@ -298,7 +287,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
             Message reason = full ? Message.from(e) : describeWriteFailure(e);
             if (generation != null && generation != spool.current()) { // its reader has discarded it
                 close(Message.of("sync.link.full-copy-needed"));
-            } else if (stage == Stage.SNAPSHOT) {
+            } else if (stage == Stage.SNAPSHOT) { // no retry, since each snapshot costs the server a fork
                 owner.stop(describeAbortedCopy(e, reason.toString()));
             } else {
                 owner.pause(Message.of("sync.psync.paused", node, reason), full);
@@ -315,8 +304,8 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
 
     @Override
     public void onFullResync(String replicationId, long offset) throws IOException {
-        // Only a replica's ID must be unchanged since INFO: a primary without a backlog creates a new ID for its first
-        // replica.
+        // The node was checked under the ID in its INFO. A primary may change it, though: it creates a new ID for its
+        // first replica if it has no backlog.
         if (isReplica() && hasIdChanged(replicationId)) {
             close(Message.of("sync.psync.id-changed"));
             return;
@@ -416,8 +405,8 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
     }
 
     /**
-     * After a snapshot of unknown length the server holds back the stream until the first ACK. It ignores an ACK that arrives
-     * before it has noticed the end of its child process.
+     * After a snapshot of unknown length the server holds back the stream until the first ACK, but ignores an ACK that arrives before it
+     * has noticed the end of its child process. So the first ones are repeated quickly.
      */
     private void acknowledgeRepeatedly(int times) {
         if (isEnded() || times == 0) {
@@ -427,11 +416,19 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         loop.schedule(() -> acknowledgeRepeatedly(times - 1), FIRST_ACKNOWLEDGEMENT_MILLIS, TimeUnit.MILLISECONDS);
     }
 
+    /**
+     * A primary always gets offset 0, as does a node that refuses INFO. With the true offset, WAIT would count this connection, and
+     * FAILOVER could choose it, which would make the primary refuse writes until it is aborted by hand. For the same reason REPLCONF GETACK
+     * is not answered. The cost is that an orderly shutdown of the primary waits for shutdown-timeout (10 s), unless that is turned off.
+     *
+     * <p>A replica gets the true offset. It has neither WAIT nor FAILOVER, its shutdown waits a second at most, and it drops the connection
+     * when it is promoted.
+     */
     private void acknowledge(Generation current) {
         String offset = isReplica() ? Long.toString(current.endOffset()) : "0";
         ByteBuf request = link().buffer(64);
         RespCommand.of("REPLCONF", "ACK", offset).writeTo(request);
-        link().send(request, 0, _ -> {});
+        link().send(request, /* replies= */ 0, _ -> {});
     }
 
     @Override
@@ -443,6 +440,12 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         if (isEnded()) {
             return;
         }
+        silentTicks = hasReceivedSinceTick ? 0 : silentTicks + 1;
+        hasReceivedSinceTick = false;
+        boolean missesData = silentTicks > 0
+                && stage == Stage.STREAM
+                && owner.nodes().isAhead(node, generation().endOffset());
+        ticksMissingData = missesData ? ticksMissingData + 1 : 0;
         Message silence = silenceIfDead();
         if (silence != null) {
             close(Message.of("sync.psync.silent", node, silence));
@@ -461,25 +464,20 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         loop.schedule(this::tick, settings.ackInterval().toNanos(), TimeUnit.NANOSECONDS);
     }
 
-    /** Counts a tick. Returns the length of the node's silence as text if the node counts as dead, else null. */
+    /** Describes the node's silence if it counts as dead by one of three rules; otherwise null. */
     private @Nullable Message silenceIfDead() {
-        silentTicks = hasReceived ? 0 : silentTicks + 1;
-        hasReceived = false;
         long millis = settings.ackInterval().multipliedBy(silentTicks).toMillis();
         if (millis >= settings.idleTimeout().toMillis()) {
             return Message.of("sync.psync.silent-time", settings.idleTimeout().toMillis());
         }
-        // The ACKs suspend TCP keepalive, and without epoll the kernel retransmits them for minutes.
-        boolean missesData = silentTicks > 0
-                && stage == Stage.STREAM
-                && owner.nodes().isAhead(node, generation().endOffset());
-        ticksMissingData = missesData ? ticksMissingData + 1 : 0;
+        // The node has writes that do not arrive, so this connection is broken. TCP would not notice for minutes:
+        // keepalive is suspended while the kernel retransmits the ACKs, and only epoll can limit that.
         if (ticksMissingData >= MIN_SILENT_TICKS
                 && settings.ackInterval().multipliedBy(ticksMissingData).compareTo(owner.keepAliveTimeout()) >= 0) {
             return Message.of("sync.psync.silent-with-writes", millis);
         }
-        // A frozen server closes no connection. A healthy one may be silent for repl-ping-replica-period, 10 s.
-        // The server can resume a stream but not a snapshot, so wait out a short outage during a snapshot.
+        // The node answers nobody, as when it is frozen; silence alone is normal for repl-ping-replica-period, 10 s. A
+        // snapshot cannot be resumed, so a short outage is waited out during one.
         boolean waitsForSnapshot =
                 stage == Stage.SNAPSHOT && millis < owner.keepAliveTimeout().toMillis();
         return silentTicks >= MIN_SILENT_TICKS
@@ -534,7 +532,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         Message withNode = reason.toString().contains(node.toString())
                 ? reason
                 : Message.join(Message.Separator.COLON, Message.verbatim(node.toString()), reason);
-        Message text = stage == Stage.SNAPSHOT ? PsyncRefusal.brokenSnapshot(node, reason, saveFailed) : withNode;
+        Message text = stage == Stage.SNAPSHOT ? PsyncRefusal.brokenSnapshot(node, reason, lastBgsaveFailed) : withNode;
         if (stage != Stage.HANDSHAKE) {
             owner.onConnectionLost(text);
         } else {

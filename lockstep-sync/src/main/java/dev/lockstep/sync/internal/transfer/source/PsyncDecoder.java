@@ -63,10 +63,10 @@ final class PsyncDecoder {
     private Phase phase = Phase.REPLY_LINE;
     private long snapshotBytesLeft;
     private byte[] marker = new byte[0];
-    private int[] fallback = new int[0];
+    private int[] kmpTable = new int[0];
     private int matchedMarkerBytes;
 
-    /** The pairs of neighbouring bytes in the marker. */
+    /** The pairs of neighbouring bytes in the marker, each as a 16-bit number. */
     private final BitSet markerBytePairs = new BitSet();
 
     PsyncDecoder(PsyncHandler handler) {
@@ -141,7 +141,7 @@ final class PsyncDecoder {
     }
 
     private void parseReply(String text) throws IOException {
-        if (text.matches("\\$(EOF:.{40}|\\d{2,})")) {
+        if (text.matches("\\$(EOF:.{40}|\\d{2,})")) { // a snapshot's header in place of the reply
             phase = Phase.STOPPED;
             handler.onLegacySyncReply();
             return;
@@ -163,7 +163,7 @@ final class PsyncDecoder {
     private void parseSnapshotHeader(String text) throws IOException {
         if (text.startsWith("$EOF:") && text.length() == 5 + MARKER_LENGTH) {
             marker = text.substring(5).getBytes(StandardCharsets.ISO_8859_1);
-            fallback = fallbacks(marker);
+            kmpTable = buildKmpTable(marker);
             for (int i = 1; i < MARKER_LENGTH; i++) {
                 markerBytePairs.set((marker[i - 1] & 0xff) << 8 | (marker[i] & 0xff));
             }
@@ -193,8 +193,8 @@ final class PsyncDecoder {
     }
 
     /**
-     * Passes on snapshot bytes while it searches for the end marker with Knuth-Morris-Pratt. As a shortcut, it skips 39 bytes if the last
-     * two of the next 40 occur nowhere in the marker as a pair.
+     * Passes on snapshot bytes while it searches for the end marker with Knuth-Morris-Pratt. A shortcut looks at the 39th and 40th byte
+     * ahead. A marker that began within the next 39 bytes would cover both, so if the marker has no such pair, those 39 are skipped.
      */
     private void readUntilMarker(ByteBuf bytes) throws IOException {
         int from = bytes.readerIndex();
@@ -205,17 +205,17 @@ final class PsyncDecoder {
             if (matchedMarkerBytes == 0
                     && end - at >= MARKER_LENGTH
                     && !markerBytePairs.get(bytes.getUnsignedShort(at + MARKER_LENGTH - 2))) {
-                at += MARKER_LENGTH - 1; // a marker starting in the skipped bytes would contain that pair
+                at += MARKER_LENGTH - 1;
             } else if (bytes.getByte(at) == marker[matchedMarkerBytes]) {
                 at++;
                 matchedMarkerBytes++;
             } else if (matchedMarkerBytes == 0) {
                 at++;
             } else {
-                matchedMarkerBytes = fallback[matchedMarkerBytes - 1];
+                matchedMarkerBytes = kmpTable[matchedMarkerBytes - 1];
             }
         }
-        // The content is all held and new bytes, except those that are or may be the marker.
+        // Everything before the current match is snapshot content: first the bytes held back, then the new ones.
         int contentBytes = heldBefore + (at - from) - matchedMarkerBytes;
         int heldContentBytes = Math.min(heldBefore, contentBytes);
         if (heldContentBytes > 0) {
@@ -233,18 +233,18 @@ final class PsyncDecoder {
     }
 
     /** The Knuth-Morris-Pratt table: for each length of a match, the longest shorter one that ends with the same bytes. */
-    private static int[] fallbacks(byte[] marker) {
-        int[] fallback = new int[marker.length];
+    private static int[] buildKmpTable(byte[] marker) {
+        int[] kmpTable = new int[marker.length];
         for (int i = 1, length = 0; i < marker.length; ) {
             if (marker[i] == marker[length]) {
-                fallback[i++] = ++length;
+                kmpTable[i++] = ++length;
             } else if (length > 0) {
-                length = fallback[length - 1];
+                length = kmpTable[length - 1];
             } else {
                 i++;
             }
         }
-        return fallback;
+        return kmpTable;
     }
 
     private static boolean isReplicationId(String word) {

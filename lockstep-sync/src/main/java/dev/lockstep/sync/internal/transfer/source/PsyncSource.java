@@ -30,13 +30,10 @@ import org.slf4j.LoggerFactory;
  */
 public final class PsyncSource implements AutoCloseable {
 
-    private static final Logger LOG = LoggerFactory.getLogger(PsyncSource.class);
-
     /* Received bytes are written to the spool before more are read, so the server's output buffer holds only what is in transit. If the
-     * spool is full, the connection is closed, since the server would otherwise buffer the stream in its own memory. If a snapshot does not
-     * fit, there is no retry, because each attempt costs the server a fork. */
+     * spool is full, the connection is closed, since the server would otherwise buffer the stream in its own memory. */
 
-    /** Chooses the node to connect to. Called on the event loop; must not block. */
+    /** Chooses the node to connect to, and tells what the topology knows of it. Called on the event loop; must not block. */
     @FunctionalInterface
     public interface NodeSelector {
         /** The next node, preferably a replica; null if none is known just now. */
@@ -69,6 +66,8 @@ public final class PsyncSource implements AutoCloseable {
         /** Makes the avoided nodes eligible again. Called once streaming has begun. */
         default void clearAvoided() {}
     }
+
+    private static final Logger LOG = LoggerFactory.getLogger(PsyncSource.class);
 
     /** Long enough to log in over a slow link, but short, since the replica's backlog advances meanwhile. */
     private static final int PRIMARY_INFO_TIMEOUT_SECONDS = 3;
@@ -121,7 +120,7 @@ public final class PsyncSource implements AutoCloseable {
         });
     }
 
-    /** Disconnects and stays disconnected, or ends that. It takes effect asynchronously. */
+    /** With true, disconnects and stays disconnected, as the promotion of a target requires; false undoes that. Asynchronous. */
     public void setSuspended(boolean suspend) {
         loop.execute(() -> {
             if (suspend && connection != null) {
@@ -172,7 +171,7 @@ public final class PsyncSource implements AutoCloseable {
         return nodes;
     }
 
-    /** Passes on the primary's INFO, on the event loop. It is empty if the primary does not answer soon. */
+    /** Reads the primary's INFO on a new connection, to compare a replica with it. The receiver gets an empty one after a timeout. */
     void fetchPrimaryInfo(Consumer<InfoText> receiver) {
         InfoText none = new InfoText("");
         Node primary = nodes.primary();
@@ -274,16 +273,14 @@ public final class PsyncSource implements AutoCloseable {
     private void connectLater() {
         state = new SourceState.Connecting();
         long delayNanos = settings.maxBackoff().toNanos();
-        if (failures < 20) {
+        if (failures < 20) { // a longer shift could overflow
             delayNanos = Math.min(delayNanos, settings.initialBackoff().toNanos() << failures);
         }
         failures++;
         loop.schedule(this::connect, delayNanos, TimeUnit.NANOSECONDS);
     }
 
-    /**
-     * Disconnects because the spool cannot be written. Reconnects when a full spool has room again, or otherwise after the maximum backoff.
-     */
+    /** Disconnects because the spool cannot be written. Reconnects when a full spool has room, or else after the maximum backoff. */
     void pause(Message reason, boolean isSpoolFull) {
         disconnect(reason.toString());
         state = new SourceState.Waiting();

@@ -18,7 +18,7 @@ import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Creates the PSYNC client of each source shard, which writes the shard's replication data to a spool on disk. Thread-safe. */
+/** Creates the PSYNC client of each source shard, with its choice of nodes, and the poller of the shard's primary. Thread-safe. */
 public final class PsyncSourceFactory {
 
     private final ServerAccess source;
@@ -44,8 +44,8 @@ public final class PsyncSourceFactory {
 
     /** Starts to poll the offset of a shard's primary. The caller closes the poller. */
     public PrimaryPoller pollPrimary(String shard) {
-        return new PrimaryPoller(
-                source, opener, shard, PrimaryPolls.empty(nanoClock), null, nanoClock, settings.wallClockMillis());
+        PrimaryPolls polls = PrimaryPolls.empty(nanoClock);
+        return new PrimaryPoller(source, opener, shard, polls, /* file= */ null, nanoClock, settings.wallClockMillis());
     }
 
     /** As {@link #pollPrimary(String)}, for a copy: it also polls a cluster's slots, and saves the results in the spool. */
@@ -121,10 +121,7 @@ public final class PsyncSourceFactory {
         return new Shard(shard.name(), shard.slots(), shard.epoch(), shard.primary(), others);
     }
 
-    /**
-     * Whether the node has left a shard that has a reachable primary: it is no longer listed, or is listed as a replica but reports the
-     * primary role.
-     */
+    /** Whether a shard with a reachable primary no longer lists the node, or lists it as a replica although it reports to be a primary. */
     private static boolean isDetached(Shard shard, NodeAddress node) {
         Node primary = shard.primary();
         if (primary == null || !primary.reachable() || primary.address().equals(node)) {

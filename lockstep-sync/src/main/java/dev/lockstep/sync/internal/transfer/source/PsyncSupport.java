@@ -22,12 +22,12 @@ import java.util.regex.Pattern;
  */
 public record PsyncSupport(Verdict verdict, String reason) {
 
-    /* The probe depends on the server's version.
-     * Before 7.0: PSYNC is queued after MULTI, and EXEC is never sent. Queuing checks the command's name and the user's permissions.
-     * Outside a transaction, these versions would start a full resynchronization.
-     * From 7.0 on: the server rejects PSYNC in a transaction before it checks permissions. So PSYNC is sent outside a transaction, with a
-     * non-numeric offset, which these versions reject. A PING is pipelined before it, because a server with an unsent reply rejects PSYNC
-     * without logging it. */
+    /* PSYNC is first queued after MULTI, and EXEC is never sent. Before Redis 7.0, queuing checks the command's name and the user's
+     * permissions, whereas outside a transaction any PSYNC would start a full resynchronization.
+     *
+     * From 7.0 on, the server rejects PSYNC in a transaction before it checks permissions. It is then sent outside one, with a non-numeric
+     * offset, which these versions reject. A PING is pipelined before it, because a server with an unsent reply rejects PSYNC without
+     * logging it. */
 
     private static final PsyncSupport SUPPORTED = new PsyncSupport(Verdict.SUPPORTED, "");
     private static final RespCommand PING = RespCommand.of("PING");
@@ -94,8 +94,7 @@ public record PsyncSupport(Verdict verdict, String reason) {
                         ? Objects.requireNonNull(lastResult.get())
                         : new PsyncSupport(Verdict.REFUSED, refusal);
             } catch (RetryLaterException e) {
-                // A server that refuses only writes, such as one whose memory is used up, may stay so and still
-                // replicate.
+                // A server that refuses only writes, as when its memory is full, may replicate, so do not wait for it.
                 boolean affectsOnlyWrites = e.code().isTransient() && !e.code().isTransientForReads();
                 return new PsyncSupport(
                         affectsOnlyWrites ? Verdict.UNKNOWN : Verdict.NOT_READY, String.valueOf(e.getMessage()));
@@ -106,20 +105,22 @@ public record PsyncSupport(Verdict verdict, String reason) {
         private PsyncSupport probeCommands() throws RetryLaterException, InterruptedException {
             try (ServerConnection probe = source.probe(node)) {
                 CommandProbe.requireSuccess(probe.callOrError("REPLCONF", "capa", "psync2"), node, "REPLCONF");
-                if (!(probe.callOrError("MULTI") instanceof Reply.Failure noTransaction)) {
+                if (probe.callOrError("MULTI") instanceof Reply.Failure noTransaction) {
+                    if (!probe.facts().version().atLeast(7, 0)) {
+                        return new PsyncSupport(Verdict.UNKNOWN, node + " rejected MULTI: " + noTransaction.text());
+                    }
+                    requireRecognized(probeOutsideTransaction());
+                } else {
                     Reply reply = probe.awaitOrError(probe.send(name.command("?", "-1")), REDACTED_PSYNC);
                     boolean isRedis7OrLater = reply instanceof Reply.Failure failure
                             && NOT_IN_TRANSACTION.matcher(failure.text()).find();
                     requireRecognized(isRedis7OrLater ? probeOutsideTransaction() : reply);
-                } else if (probe.facts().version().atLeast(7, 0)) {
-                    requireRecognized(probeOutsideTransaction());
-                } else {
-                    return new PsyncSupport(Verdict.UNKNOWN, node + " rejected MULTI: " + noTransaction.text());
                 }
             }
             return SUPPORTED;
         }
 
+        /** Whether the node answers the topology's INFO, but without a usable replication section. */
         private boolean hidesReplicationId() {
             return source.nodes()
                     .anyMatch(known -> known.address().equals(node)

@@ -10,8 +10,8 @@ import dev.lockstep.topology.internal.Keyspace;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether a node is suitable to replicate from, because it sends what its shard's primary would send. The node's own INFO decides, because
- * the topology may be slightly stale.
+ * Whether a node sends the stream that its shard's primary would send, judged by its own INFO, since the topology may be slightly stale.
+ * Whether a replica's snapshot can be trusted too is a separate question, which {@code keyMismatchReason} answers.
  */
 enum ReplicaFitness {
     FIT,

@@ -19,7 +19,7 @@ public final class Sentinels implements AutoCloseable {
 
     private final List<Sentinel> all = new ArrayList<>();
 
-    /** @param onFailure receives each sentinel that is left out, and why */
+    /** Connects to the seeds, and to each further sentinel that one of them lists. {@code onFailure} receives those that fail. */
     public void connect(ServerAccess source, BiConsumer<NodeAddress, RetryLaterException> onFailure)
             throws InterruptedException {
         Deployment deployment = source.deployment();
@@ -28,7 +28,7 @@ public final class Sentinels implements AutoCloseable {
         List<NodeAddress> known = new ArrayList<>(deployment.seeds());
         for (int i = 0; i < known.size(); i++) {
             if (source.isStray(known.get(i))) {
-                continue;
+                continue; // it belongs to another deployment
             }
             ServerConnection connection = null;
             try {
@@ -46,7 +46,7 @@ public final class Sentinels implements AutoCloseable {
                     }
                 }
                 all.add(new Sentinel(connection, master));
-                connection = null;
+                connection = null; // so that it stays open
             } catch (RetryLaterException e) {
                 onFailure.accept(known.get(i), e);
             } finally {

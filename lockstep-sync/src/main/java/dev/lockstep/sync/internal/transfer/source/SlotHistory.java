@@ -16,8 +16,10 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records, from the polls of a cluster shard's primary, at which replication offsets its slots began to leave it. The stream does not show
- * that: MIGRATE is replicated as an ordinary DEL. Thread-safe.
+ * Records, from the polls of a cluster shard's primary, between which replication offsets each of its slots began to leave it. The stream
+ * does not show that: MIGRATE is replicated as an ordinary DEL, which a copy must not apply to the target. Thread-safe.
+ *
+ * <p>A slot is <em>staying</em> if the shard imports it, or owns it and does not migrate it. A migration begins when it no longer stays.
  */
 public final class SlotHistory {
 
@@ -41,7 +43,6 @@ public final class SlotHistory {
      *
      * @param clusterNodes the whole reply, which is parsed only if the slots of other nodes are needed
      * @param own the primary's own slots only
-     * @param staying the slots that it imports, or owns and does not migrate
      */
     private record Poll(Position position, long sentNanos, String clusterNodes, SlotView own, BitSet staying) {
 
@@ -59,18 +60,21 @@ public final class SlotHistory {
     private volatile @Nullable Poll latest;
 
     /**
-     * @return whether the shard has had writes since the previous poll, while slots moved to or from it
+     * Records an answered poll. Returns whether the shard has had writes since the previous one, while slots moved to or from it.
+     *
      * @throws IllegalArgumentException if the text is no reply to {@code CLUSTER NODES}
      */
     public synchronized boolean record(Position position, long sentNanos, String clusterNodes) {
         Poll previous = latest;
         Poll poll = Poll.of(position, sentNanos, clusterNodes);
         record(poll);
-        return previous != null
-                && !previous.position.equals(position)
-                && !(poll.own.isStable() && poll.staying.equals(previous.staying));
+        if (previous == null || previous.position.equals(position)) {
+            return false;
+        }
+        return !poll.own.isStable() || !poll.staying.equals(previous.staying);
     }
 
+    /** Records that the shard has given away all its slots, as if a last poll had shown that. */
     synchronized void recordDissolved(Position end) {
         Poll previous = latest;
         if (previous != null) {
@@ -107,7 +111,7 @@ public final class SlotHistory {
         return poll == null ? null : poll.position;
     }
 
-    /** The node ID of the primary that answered it; empty if none did. */
+    /** The node ID of the primary at the latest poll; empty if none was answered. */
     public String primaryId() {
         Poll poll = latest;
         return poll == null ? "" : poll.own.id();
@@ -130,10 +134,10 @@ public final class SlotHistory {
         if (known != null) {
             return offset > known.stableOffset && offset <= known.endOffset ? known : null;
         }
+        // Otherwise a slot that is not staying has been leaving, or gone, since the first poll.
         return poll == null || poll.staying.get(slot) ? null : new Migration(-1, null, firstOffset, Long.MAX_VALUE);
     }
 
-    /** Whether the shard owns or imports a slot, and does not migrate it. */
     public boolean isStaying(int slot) {
         Poll poll = latest;
         return poll != null && poll.staying.get(slot);
@@ -144,13 +148,13 @@ public final class SlotHistory {
         return poll != null && poll.own.ownsOrImports(slot);
     }
 
-    /** The slots that {@link #isStaying} accepts, as a new set. */
+    /** Returns a new set. */
     public BitSet stayingSlots() {
         Poll poll = latest;
         return poll == null ? new BitSet() : (BitSet) poll.staying.clone();
     }
 
-    /** The slots that it owns, which must not be changed. */
+    /** The caller must not change the set. */
     public BitSet ownedSlots() {
         Poll poll = latest;
         return poll == null ? new BitSet() : poll.own.owned();

@@ -8,10 +8,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 
-/**
- * Checks a source primary before a PSYNC copy: memory for the replication backlog, and whether it can save a snapshot.
- * Pure functions.
- */
+/** Checks, from its facts alone, that a source primary has memory for the replication backlog, and can save a snapshot. */
 public final class SourceChecks {
 
     public static final String DISKLESS = "repl-diskless-sync";
@@ -36,21 +33,21 @@ public final class SourceChecks {
         if (limitBytes == 0 || usedBytes + backlogBytes <= limitBytes || server.number("connected_slaves") > 0) {
             return Optional.empty();
         }
-        boolean makesRoom = usedBytes + backlogBytes - evictableBytes(server, usedBytes) <= limitBytes;
+        boolean evictionMakesRoom = usedBytes + backlogBytes - evictableBytes(server, usedBytes) <= limitBytes;
         String message = "Source node " + server.address() + " uses " + mib(usedBytes) + " of " + mib(limitBytes)
                 + " (maxmemory), and replication adds a backlog of " + mib(backlogBytes)
                 + " (repl-backlog-size). With that backlog, the node "
-                + (makesRoom ? "would evict keys" : describeWriteRefusal(server));
+                + (evictionMakesRoom ? "would evict keys" : describeWriteRefusal(server));
         long suggestedBacklogBytes = (limitBytes - usedBytes) / 2;
         String advice = (suggestedBacklogBytes < MIN_BACKLOG_BYTES
                         ? "Raise"
                         : "Lower repl-backlog-size to " + (suggestedBacklogBytes >> 10) + "kb, or raise")
                 + " maxmemory to more than " + (((usedBytes + backlogBytes) >> 20) + 1) + "mb";
-        // It is only a warning if the backlog exists already, or if the server evicts anyway and can spare the memory.
-        boolean hasBacklog = server.number("repl_backlog_active") == 1;
+        boolean hasBacklogAlready = server.number("repl_backlog_active") == 1;
         boolean evictsAnyway = server.mayEvict() && server.number("evicted_keys") > 0;
+        boolean canSpareMemory = evictionMakesRoom || backlogBytes <= limitBytes / 100;
         return Optional.of(
-                ignored || hasBacklog || (evictsAnyway && (makesRoom || backlogBytes <= limitBytes / 100))
+                ignored || hasBacklogAlready || (evictsAnyway && canSpareMemory)
                         ? new Finding(Weight.WARNING, message, advice)
                         : new Finding(Weight.FAILS, message, advice + ". To start anyway, add --ignore-source-memory"));
     }
@@ -81,10 +78,7 @@ public final class SourceChecks {
         return keys == 0 || (expiring < keys && server.number("evicted_keys") == 0) ? 0 : data / keys * expiring;
     }
 
-    /**
-     * Reports a server whose last save failed, unless it replicates diskless. That is only a warning if it has replicas, since the copy
-     * then reads from a replica.
-     */
+    /** Reports a server whose last save failed, unless it replicates diskless. Only warns if that is unknown, or a replica can be read. */
     public static Optional<Finding> checkSnapshot(ServerFacts server) {
         String diskless = server.config().getOrDefault(DISKLESS, "");
         if (!server.text("rdb_last_bgsave_status").equals("err") || diskless.equals("yes")) {

@@ -53,20 +53,18 @@ public final class SourceMoveDetector {
         }
         Activity activity = Activity.UNREACHABLE;
         try (connections) {
-            String reachedRunId = otherServer(connections.connectionTo(followed), runId)
+            String reachedOtherRunId = otherServer(connections.connectionTo(followed), runId)
                     .map(info -> info.field("run_id"))
                     .orElse(null);
-            // Three cases: the address has not moved (or is a load balancer); it leads to a newly seen server; or it
-            // leads to the same other server as before, which is then checked for writes.
-            if (reachedRunId == null || switchBackCount >= MAX_SWITCH_BACKS) {
+            if (reachedOtherRunId == null || switchBackCount >= MAX_SWITCH_BACKS) { // not moved, or a load balancer
                 if (otherRunId != null) {
                     switchBackCount++;
                 }
                 reset(runId);
-            } else if (!reachedRunId.equals(otherRunId)) {
+            } else if (!reachedOtherRunId.equals(otherRunId)) { // moved to a server that is new to us
                 reset(runId);
-                otherRunId = reachedRunId;
-            } else {
+                otherRunId = reachedOtherRunId;
+            } else { // still at that other server, so look for writes there
                 activity = probe.poll(followed);
             }
         } catch (RetryLaterException | OperatorNeededException e) {

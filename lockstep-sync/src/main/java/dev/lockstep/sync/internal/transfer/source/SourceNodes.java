@@ -31,8 +31,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Caches connections to the primaries of a source, and queries them. Connects on first use, even after {@link #close}. Confined to one
- * thread.
+ * Runs single queries at the primaries of a source: for their slots, their positions and their keys. Connections are opened on first use
+ * and cached, even after {@link #close}. Confined to one thread.
  */
 public final class SourceNodes implements AutoCloseable {
 
@@ -49,7 +49,7 @@ public final class SourceNodes implements AutoCloseable {
 
     /** @param timeout for a connection, and for each reply */
     public SourceNodes(ServerAccess source, String connectionName, Duration timeout) {
-        this(source, connectionName, timeout, null);
+        this(source, connectionName, timeout, /* slotFilter= */ null);
     }
 
     /** @param slotFilter the only slots that a {@link #readSlots} shows; null for all */
@@ -96,17 +96,17 @@ public final class SourceNodes implements AutoCloseable {
     }
 
     /**
-     * The end of a shard's stream, after its primary has given away its last slot and become a replica in another shard. The node reports
-     * its former position until it has loaded that shard's snapshot.
+     * Reads where a shard's stream ends, after its primary has given away its last slot and become a replica in another shard. The node
+     * still reports its former position until it has loaded that shard's snapshot.
      *
      * @param earlier what the node reported while it was a primary
-     * @return null if the node is in any other state
+     * @return null if the node has not joined another shard, or no longer reports that position
      */
     public @Nullable SlotsAtPosition readFinalPosition(String shard, Node formerPrimary, SlotsAtPosition earlier)
             throws RetryLaterException, InterruptedException {
         List<Reply> replies = readNodesAndReplication(connectionTo(formerPrimary), shard);
         SlotView view = SlotView.of(replies.get(0), formerPrimary.address());
-        // After a failover, the node's new primary is one that had no slots.
+        // The node has joined another shard if its new primary had slots before. After a failover, it had none.
         Map<String, BitSet> earlierSlots = earlier.slots().others();
         List<NodeLine> lines = NodeLine.parseAll(String.valueOf(replies.get(0).string()));
         boolean joinedOtherShard = lines.stream()
@@ -164,11 +164,7 @@ public final class SourceNodes implements AutoCloseable {
         return connectionTo(shard);
     }
 
-    /**
-     * The primary of a shard.
-     *
-     * @throws RetryLaterException if it cannot be connected to, or no primary is known
-     */
+    /** The connection to the primary of the shard with this name. Throws if none is known, or it cannot be connected to. */
     public ServerConnection connectionTo(String name) throws RetryLaterException, InterruptedException {
         Node primary = primaryOf(name);
         if (primary == null || !primary.reachable()) {

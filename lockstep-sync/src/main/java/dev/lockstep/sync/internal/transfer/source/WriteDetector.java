@@ -22,7 +22,9 @@ public final class WriteDetector {
     /* There are two signals. INFO commandstats counts each call of a write command, even a call that changes nothing, such as LPOP on an
      * empty list. The change counter, rdb_changes_since_last_save, counts only real changes, and no expiry, eviction or PUBLISH. But a save
      * resets it, and a managed service may show a constant. So a call counts as a write unless the change counter contradicts it.
-     * A write may come between the two commands of one sample. Its call then shows one sample before its change. */
+     *
+     * A sample reads the change counter first, and then the calls. A write between the two shows as a call in this sample, and as a change
+     * only in the next. Calls that no change has explained are therefore carried over to the next sample. */
 
     /** The commands of one sample, in this order. */
     public static final List<RespCommand> SAMPLE_COMMANDS = List.of(RespCommand.INFO, RespCommand.INFO_COMMANDSTATS);
@@ -32,7 +34,7 @@ public final class WriteDetector {
             Pattern.compile("b[lrz].*pop.*|blmove|[lz]mpop|spop|h?incrbyfloat|migrate|xreadgroup|xautoclaim|xgroup");
 
     /** Commands that are replicated but do not count as writes. The commands that a script runs have their own entries in commandstats. */
-    private static final Pattern HARMLESS =
+    private static final Pattern REPLICATED_NON_WRITES =
             Pattern.compile("ping|select|multi|exec|s?publish|replconf|pfcount|eval.*|fcall.*|script.*|cluster.*");
 
     /** Commands that consume or remove data, and change nothing if there is none. */
@@ -83,10 +85,7 @@ public final class WriteDetector {
             return value != null && value.matches("\\d{1,18}") ? Long.parseLong(value) : otherwise;
         }
 
-        /**
-         * The number of calls that may increment the change counter without changing data. PFCOUNT does so when it caches its result in the
-         * key.
-         */
+        /** The calls that may increment the change counter without changing data. PFCOUNT does so when it caches its result. */
         long harmlessCalls() {
             return calls("pfcount") + (countsExec ? calls("exec") : 0);
         }
@@ -108,9 +107,9 @@ public final class WriteDetector {
     private final Map<String, Boolean> isWriteByCommand = new HashMap<>();
 
     private CounterSample last;
-    /** Whether the last sample had write calls without a change. The change may show in the next sample. */
+
+    // Carried over from the last sample: its write calls and its harmless calls that no change has matched yet.
     private boolean hasUnconfirmedCalls;
-    /** The harmless calls of the last sample whose changes may show only in the next one. */
     private long pendingHarmlessCalls;
 
     private CounterState changeCounter = CounterState.UNKNOWN;
@@ -148,24 +147,17 @@ public final class WriteDetector {
                 commands.add(name);
             }
         });
-        // False if the statistics are missing, or a count has dropped (CONFIG RESETSTAT). Write calls may then have
-        // been missed.
-        boolean allCounted = !current.calls().isEmpty()
-                && !before.calls().isEmpty()
-                && before.calls().entrySet().stream().allMatch(each -> current.calls(each.getKey()) >= each.getValue());
-        boolean mayHaveWriteCalls = !allCounted || !commands.isEmpty();
+        boolean mayHaveWriteCalls = !commands.isEmpty() || !countsAllCalls(before, current);
         boolean onlyConsuming = commands.stream().allMatch(WriteDetector::isConsumingCommand);
         long changes = changesBetween(before, current);
         long harmless = current.harmlessCalls() - before.harmlessCalls();
-        // If the change counter is unavailable, the calls decide. If it grew, there was a write unless harmless calls
-        // alone explain the growth. If it stood still, calls count only if the counter seems not to work.
         boolean written;
-        if (changes < 0) {
+        if (changes < 0) { // without the counter, the calls decide
             written = mayHaveWriteCalls || hasUnconfirmedCalls;
-        } else if (changes > 0) {
+        } else if (changes > 0) { // a write, unless harmless calls alone explain the growth
             changeCounter = CounterState.WORKING;
             written = mayHaveWriteCalls || hasUnconfirmedCalls || changes > harmless + pendingHarmlessCalls;
-        } else {
+        } else { // calls without a change count only if the counter seems not to work
             if (changeCounter == CounterState.UNKNOWN && !onlyConsuming) {
                 changeCounter = CounterState.LIKELY_CONSTANT;
             }
@@ -177,15 +169,22 @@ public final class WriteDetector {
         return new Verdict(written, commands);
     }
 
+    /** False if the statistics are missing, or CONFIG RESETSTAT has lowered a count. */
+    private static boolean countsAllCalls(CounterSample before, CounterSample current) {
+        return !current.calls().isEmpty()
+                && !before.calls().isEmpty()
+                && before.calls().entrySet().stream().allMatch(each -> current.calls(each.getKey()) >= each.getValue());
+    }
+
     /** The number of changes between two samples; -1 if the server does not show it, or a save has reset the counter. */
     private static long changesBetween(CounterSample before, CounterSample current) {
         if (before.changes() < 0 || current.changes() < 0) {
             return -1;
         }
         boolean sameSave = current.saves() == before.saves();
-        if (current.savedAtSeconds() == before.savedAtSeconds()
-                && current.changes() >= before.changes()
-                && (sameSave || current.saving())) {
+        boolean hasNoSaveFinished =
+                current.savedAtSeconds() == before.savedAtSeconds() && (sameSave || current.saving());
+        if (hasNoSaveFinished && current.changes() >= before.changes()) {
             return current.changes() - before.changes();
         }
         // A finished save leaves in the counter the changes made since the save began. So 0 after a save that was
@@ -225,7 +224,7 @@ public final class WriteDetector {
     public static boolean isKnownToWrite(String name) {
         String words = name.replace('|', ' ');
         return REWRITTEN.matcher(name).matches()
-                || (!HARMLESS.matcher(name).matches()
+                || (!REPLICATED_NON_WRITES.matcher(name).matches()
                         && Arrays.stream(ReplicatedCommand.values())
                                 .anyMatch(command -> command.commandName().equalsIgnoreCase(words)));
     }

@@ -62,7 +62,7 @@ final class WriteProbe {
         return classify(verdict.commands(), verdict.written() && WriteDetector.hasUsableCounters(replies));
     }
 
-    /** A restart resets the counters, so they need no earlier sample. */
+    /** A restart resets the counters, so they need no earlier sample. But they may include the replay of an AOF, which proves nothing. */
     private static Activity activitySinceRestart(InfoText info, Set<String> calledCommands) {
         boolean mayCountAofReplay = !"0".equals(info.field("aof_enabled"));
         if (mayCountAofReplay) {
