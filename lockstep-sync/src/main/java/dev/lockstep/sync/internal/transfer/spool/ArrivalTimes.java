@@ -12,7 +12,7 @@ public final class ArrivalTimes {
 
     /** Parts that arrive within this time count as one. */
     private static final long STEP_MILLIS = 50;
-    /** The first bytes after so long a silence may have been delayed in transit. */
+    /** After so long a silence, the bytes of the first {@link #STEP_MILLIS} may have been held up in transit. */
     private static final long SILENCE_MILLIS = 1_000;
 
     private static final int MAX_ENTRIES = 100_000;
@@ -50,7 +50,8 @@ public final class ArrivalTimes {
             silenceEndMillis = nowMillis;
         }
         lastArrivalMillis = nowMillis;
-        boolean isKnown = receivedOffset > delayedUntilOffset && nowMillis - silenceEndMillis >= STEP_MILLIS;
+        boolean followsSilence = nowMillis - silenceEndMillis < STEP_MILLIS;
+        boolean isKnown = receivedOffset > delayedUntilOffset && !followsSilence;
         Map.Entry<Long, Long> last = arrivalMillisByOffset.lastEntry();
         long arrivalMillis = isKnown ? nowMillis : NOT_KNOWN;
         // Extends the last part if both times are unknown, or both are known and less than STEP_MILLIS apart.

@@ -15,18 +15,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One snapshot of a source shard and the replication stream that follows it, buffered on disk until the target has applied them.
- * Thread-safe; only the replication connection appends.
- *
- * <p>Each full resynchronization starts a new generation, in its own folder of the spool. A generation has no snapshot if the target
- * already had the data before its start. A position is a replication ID with an offset.
+ * One generation of a spool, in a folder of its own: a snapshot, the stream that follows it, and a record that describes both. Each full
+ * resynchronization starts a new one. It has no snapshot if the target already had the data before its start. A position is a replication
+ * ID with an offset. Thread-safe; only the replication connection appends.
  */
 public final class Generation {
 
     private static final Logger LOG = LoggerFactory.getLogger(Generation.class);
     private static final String SNAPSHOT = "snapshot.rdb";
 
-    /** A source that writes less between two releases is quiet. */
+    /** A source is quiet if it writes less than this between two calls of {@link #release}. */
     private static final int QUIET_BYTES = 16 << 10;
 
     private final Path folder;
@@ -156,9 +154,8 @@ public final class Generation {
     }
 
     /**
-     * Whether a server has every write that the target has applied, so that it may continue this generation. That holds if the target is
-     * not ahead of the buffered stream, if the server has the same replication ID, or if it branched off from that ID at or after the
-     * applied offset.
+     * Whether a server may continue this generation. That is in doubt only if the target has applied more than the spool has. The server
+     * must then have those writes too: it has the same replication ID, or branched off from that ID at or after the applied offset.
      */
     public boolean isContinuedBy(ReplicationInfo server) {
         return appliedOffset <= endOffset()
@@ -173,12 +170,12 @@ public final class Generation {
 
     /** Takes bytes of the stream, and records their arrival time; see {@link StreamLog#append}. */
     public void append(ByteBuf bytes, long nowMillis) throws IOException {
-        // The time comes first, since a reader that finds none has to repair each key with a relative TTL.
+        // The arrival time is recorded first. A reader that saw the bytes without it could not convert relative TTLs.
         arrivals.onReceived(stream.end() + bytes.readableBytes(), nowMillis);
         try {
             stream.append(bytes);
         } catch (IOException e) {
-            // Without new bytes there may be no further release, so give up what was kept as a precaution.
+            // Frees the margin that release() has kept. Without new bytes, it may never be called again.
             stream.release(releasedOffset);
             throw e;
         }
@@ -190,11 +187,11 @@ public final class Generation {
      */
     public synchronized void switchReplicationId(String replicationId) throws IOException {
         if (!replicationId.equals(record.replicationId())) {
-            replace(record.withReplicationId(replicationId, stream.end()));
+            saveRecord(record.withReplicationId(replicationId, stream.end()));
         }
     }
 
-    /** Marks the snapshot as complete. A background task then syncs it to disk, after which it survives the process. */
+    /** Marks the snapshot as complete. A background task then syncs it to disk and updates the record, so that a restart can use it. */
     public void markSnapshotComplete() {
         SnapshotFile arrived = snapshot;
         if (arrived == null) {
@@ -203,13 +200,13 @@ public final class Generation {
         arrived.complete();
         shared.housekeeping().execute(() -> {
             if (!record.isSnapshotArriving()) {
-                return; // the target has it already
+                return; // the snapshot has been released meanwhile
             }
             try {
                 arrived.force();
                 synchronized (this) {
                     if (!discarded && record.isSnapshotArriving()) {
-                        replace(record.withSnapshot(arrived.length()));
+                        saveRecord(record.withSnapshot(arrived.length()));
                     }
                 }
             } catch (ClosedChannelException e) {
@@ -226,15 +223,14 @@ public final class Generation {
     /** Deletes the snapshot, once the target holds all of it. */
     public synchronized void releaseSnapshot() throws IOException {
         if (snapshot != null && record.hasSnapshot()) {
-            replace(record.withSnapshot(SpoolRecord.NONE));
+            saveRecord(record.withSnapshot(SpoolRecord.NONE));
             snapshot.delete();
         }
     }
 
     /**
-     * Deletes the stream files before an offset that the target has applied. While the spool has room, it keeps the stream since the
-     * previous call, and at least the margin, in case the target fails over or restarts without its last writes. For a quiet source, the
-     * margin is one segment.
+     * Deletes the stream files before an offset that the target has applied. In case the target fails over or restarts without its last
+     * writes, some of the applied stream is kept while the spool has room: all since the previous call, and at least a margin.
      */
     public void release(long offset) throws IOException {
         arrivals.release(offset);
@@ -244,7 +240,7 @@ public final class Generation {
         stream.release(shared.space().hasRoom() ? keptFrom : offset);
     }
 
-    private void replace(SpoolRecord next) throws IOException {
+    private void saveRecord(SpoolRecord next) throws IOException {
         if (discarded) {
             // The record would be a new file in a folder that is being removed.
             throw new IOException(folder + " was discarded");

@@ -43,7 +43,7 @@ public final class KeyList implements AutoCloseable {
     public synchronized void add(DatabaseKey key) {
         int length = key.name().remaining();
         if (HEADER_BYTES + length > BUFFER_BYTES) {
-            close();
+            close(); // the name is too long
         } else if (HEADER_BYTES + length > unwritten.remaining()) {
             flushBuffer();
         }
@@ -91,7 +91,7 @@ public final class KeyList implements AutoCloseable {
                 writtenBytes, ByteBuffer.wrap(Arrays.copyOf(unwritten.array(), isComplete ? unwritten.position() : 0)));
     }
 
-    /** Fills the buffer, which is then ready to be read. */
+    /** Fills the buffer from this file position, and flips it. A failure discards the list. */
     private synchronized void read(ByteBuffer into, long from) {
         try {
             while (into.hasRemaining() && file != null) {
@@ -105,7 +105,7 @@ public final class KeyList implements AutoCloseable {
         into.flip();
     }
 
-    /** First the keys that were still in memory, then those of the file. */
+    /** Returns the keys that were still in memory, and then those of the file up to {@code end}, one page at a time. */
     private final class Keys implements Iterator<DatabaseKey> {
         private final long end;
         private ByteBuffer page;
@@ -119,7 +119,7 @@ public final class KeyList implements AutoCloseable {
         @Override
         public boolean hasNext() {
             if (!hasWholeKey() && readTo < end) {
-                long from = readTo - page.remaining();
+                long from = readTo - page.remaining(); // a key that the last page has cut off is read again
                 page = ByteBuffer.allocate((int) Math.min(BUFFER_BYTES, end - from));
                 readTo = from + page.capacity();
                 read(page, from);

@@ -13,8 +13,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A small file that is overwritten several times a second. A rename would make some file systems flush each version, so it is written in
- * place, behind its length and checksum. Thread-safe.
+ * The file in which a spool keeps the results of polling the source. It is overwritten several times a second. A rename would make some
+ * file systems flush each version, so it is written in place, behind its length and checksum. Thread-safe.
  */
 public final class PollsFile implements AutoCloseable {
 

@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
  * content. An offset is a replication offset, and a position is a location in the file. Confined to one thread.
  */
 final class SegmentReader {
-    /* Reading ahead saves most system calls when blocks are small. It stops at the segment's known size, since bytes after that may
-     * be half written. */
+    /* Blocks are read through a window, a buffer with a part of the file, which saves most system calls when they are small. It never
+     * extends beyond the segment's known size, since bytes after that may be half written. */
 
     private static final int WINDOW_BYTES = 2 * (StreamSegment.MAX_BLOCK_BYTES + StreamSegment.BLOCK_HEADER_BYTES);
 
@@ -26,6 +26,8 @@ final class SegmentReader {
     private long windowPosition;
 
     private long position;
+
+    // The current block. Its offset is -1 if there is none.
     private long blockOffset = -1;
     private int blockLength;
     private int blockStartInWindow;
@@ -73,7 +75,7 @@ final class SegmentReader {
         }
         int index = (int) (position - windowPosition);
         int length = window.getInt(index);
-        int expectedChecksum = window.getInt(index + 4);
+        int expectedChecksum = window.getInt(index + Integer.BYTES);
         if (length < 1 || length > StreamSegment.MAX_BLOCK_BYTES) {
             return "invalid block length " + length;
         }

@@ -12,12 +12,9 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import org.jspecify.annotations.Nullable;
 
-/**
- * An RDB snapshot that is being received into a file. One thread appends. Other threads may read meanwhile, and block until their bytes
- * have arrived.
- */
+/** An RDB snapshot that is being received into a file. One thread appends; readers block until their bytes have arrived. */
 public final class SnapshotFile implements SnapshotBytes {
-    /* Readers have their own channel, because an interrupt closes the channel that the thread reads from. */
+    /* Readers have their own channel, because an interrupt of a reading thread closes the channel, which must not stop the appends. */
 
     /** A waiting reader is woken only once this many bytes have arrived, since the source sends many small pieces. */
     private static final int WAKE_THRESHOLD_BYTES = 64 << 10;
@@ -34,7 +31,7 @@ public final class SnapshotFile implements SnapshotBytes {
     private volatile long receivedBytes;
     private volatile boolean complete;
     private volatile long length = -1;
-    private long wakeAtBytes = Long.MAX_VALUE;
+    private long wakeAtBytes = Long.MAX_VALUE; // the least that a waiting reader needs
     private @Nullable String abandonReason;
     private boolean holdsSpace = true;
 
@@ -128,20 +125,8 @@ public final class SnapshotFile implements SnapshotBytes {
         if (!into.hasRemaining()) {
             throw new IllegalArgumentException("The destination buffer has no space remaining");
         }
-        synchronized (this) {
-            long neededBytes = position >= receivedBytes
-                    ? position + Math.min(WAKE_THRESHOLD_BYTES, into.remaining())
-                    : receivedBytes;
-            while (receivedBytes < neededBytes && !complete && abandonReason == null) {
-                wakeAtBytes = Math.min(wakeAtBytes, neededBytes);
-                wait();
-            }
-            if (abandonReason != null) {
-                throw new SnapshotAbandonedException(abandonReason);
-            }
-            if (position >= receivedBytes) {
-                return -1;
-            }
+        if (!awaitByte(position, into.remaining())) {
+            return -1;
         }
         synchronized (readLock) {
             try {
@@ -164,6 +149,20 @@ public final class SnapshotFile implements SnapshotBytes {
                 throw e;
             }
         }
+    }
+
+    /** Waits until the byte at a position has arrived, and preferably more. Returns false if the snapshot ends before it. */
+    private synchronized boolean awaitByte(long position, int wantedBytes) throws IOException, InterruptedException {
+        long neededBytes =
+                position >= receivedBytes ? position + Math.min(WAKE_THRESHOLD_BYTES, wantedBytes) : receivedBytes;
+        while (receivedBytes < neededBytes && !complete && abandonReason == null) {
+            wakeAtBytes = Math.min(wakeAtBytes, neededBytes);
+            wait();
+        }
+        if (abandonReason != null) {
+            throw new SnapshotAbandonedException(abandonReason);
+        }
+        return position < receivedBytes;
     }
 
     void close() throws IOException {

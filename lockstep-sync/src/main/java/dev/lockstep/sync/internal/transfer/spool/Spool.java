@@ -27,16 +27,13 @@ import org.slf4j.LoggerFactory;
  * may use its folder. Thread-safe.
  */
 public final class Spool implements AutoCloseable {
-    /* A full copy begins a generation: a folder with the snapshot and the stream that follows it. The previous generation stays
-     * readable until it is discarded, so that its reader can finish. A new generation discards its predecessor only if that one's
-     * snapshot is incomplete, and so useless.
-     *
-     * When the spool is opened, the latest complete generation becomes the current one, and all others are removed. A source that
-     * answered with a full copy cannot continue an earlier generation.
+    /* Each full copy begins a generation. The previous one stays readable until it is discarded, so that its reader can finish. It is
+     * discarded at once only if its snapshot is incomplete, and so useless. When the spool is opened, only the latest complete generation
+     * is kept, since a source that answered with a full copy cannot continue an earlier one.
      *
      * All files together stay within the limit. A full spool refuses bytes, and never drops them. The receiver must then close its
-     * connection: with an unread socket the source would buffer the stream in its own memory. When there is room again, the source
-     * is asked to continue. If its backlog no longer reaches back that far, it sends a full copy. */
+     * connection: with an unread socket the source would buffer the stream in its own memory. When there is room again, the source is asked
+     * to continue. If its backlog no longer reaches back that far, it sends a full copy. */
 
     private static final Logger LOG = LoggerFactory.getLogger(Spool.class);
     private static final String FOLDER_PREFIX = "generation-";
@@ -51,10 +48,10 @@ public final class Spool implements AutoCloseable {
 
     // Guarded by this.
     private int lastGenerationNumber;
-
     private final List<Generation> opened = new ArrayList<>();
     private volatile @Nullable Generation current;
 
+    /** What the generations of one spool share. */
     record Shared(SpoolSpace space, int segmentBytes, long marginBytes, Executor housekeeping) {}
 
     private Spool(Path folder, SpoolLimits limits, FolderLock lock) {
@@ -99,7 +96,7 @@ public final class Spool implements AutoCloseable {
         }
     }
 
-    /** The exception's reason suits a caller that needs this very folder. */
+    /** The advice to use another directory is kept out of the exception's reason, for callers that need this very folder. */
     private static OperatorNeededException cannotOpen(String reason, @Nullable IOException cause) {
         return new OperatorNeededException(reason + ", or use another directory.", reason, cause);
     }
@@ -128,23 +125,28 @@ public final class Spool implements AutoCloseable {
                 lastGenerationNumber =
                         Integer.parseInt(candidate.getFileName().toString().substring(FOLDER_PREFIX.length()));
             }
-            if (current == null) {
-                long before = shared.space().usedBytes();
-                try {
-                    Generation found = Generation.reopen(candidate, shared);
-                    current = found;
-                    opened.add(found);
-                    recoveryWarnings.addAll(found.recoveryWarnings());
-                    continue;
-                } catch (IOException e) {
-                    shared.space().release(shared.space().usedBytes() - before);
-                    recoveryWarnings.add("Discarded " + candidate.getFileName()
-                            + " from the spool directory, because it cannot be reused: " + e.getMessage());
-                }
+            if (current != null || !tryReopen(candidate)) {
+                remove(candidate);
             }
-            remove(candidate);
         }
         recoveryWarnings.forEach(LOG::info);
+    }
+
+    /** Makes the generation in this folder the current one, if it is usable. */
+    private boolean tryReopen(Path candidate) {
+        long usedBefore = shared.space().usedBytes();
+        try {
+            Generation found = Generation.reopen(candidate, shared);
+            current = found;
+            opened.add(found);
+            recoveryWarnings.addAll(found.recoveryWarnings());
+            return true;
+        } catch (IOException e) {
+            shared.space().release(shared.space().usedBytes() - usedBefore);
+            recoveryWarnings.add("Discarded " + candidate.getFileName()
+                    + " from the spool directory, because it cannot be reused: " + e.getMessage());
+            return false;
+        }
     }
 
     /** Removes a folder and the files in it. */
@@ -165,7 +167,6 @@ public final class Spool implements AutoCloseable {
         return folder;
     }
 
-    /** Holds what the polls of the shard's primary have shown. */
     public PollsFile pollsFile() {
         return pollsFile;
     }
@@ -190,12 +191,10 @@ public final class Spool implements AutoCloseable {
         return current;
     }
 
-    /** How many bytes all files take. */
     public long usedBytes() {
         return shared.space().usedBytes();
     }
 
-    /** The maximum size of all files together. */
     long limitBytes() {
         return shared.space().limitBytes();
     }
@@ -234,7 +233,7 @@ public final class Spool implements AutoCloseable {
         return next;
     }
 
-    /** Gives up the current generation. */
+    /** Discards a generation, and leaves the spool without a current one if it was that. */
     public synchronized void abandon(Generation generation, String reason) {
         if (current == generation) {
             current = null;

@@ -85,7 +85,7 @@ public record SpoolRecord(StreamStart origin, long snapshotBytes, String id, Lis
         return false;
     }
 
-    /** Writes a temporary file, syncs it to disk, and renames it over the old record. */
+    /** Replaces the file atomically. It has the format's name, lines of a keyword and its values, and the checksum of all that. */
     void write(Path folder) throws IOException {
         List<String> lines = new ArrayList<>();
         lines.add(FORMAT);
@@ -103,19 +103,20 @@ public record SpoolRecord(StreamStart origin, long snapshotBytes, String id, Lis
     public static SpoolRecord read(Path folder) throws IOException {
         Path file = folder.resolve(FILE);
         String text = Files.readString(file, StandardCharsets.US_ASCII);
-        int sum = text.lastIndexOf("crc32c ");
+        int checksumIndex = text.lastIndexOf("crc32c ");
         if (!text.startsWith(FORMAT + "\n")) {
             throw new IOException(
                     file + " does not begin with '" + FORMAT + "'; it was written by another version of Lockstep");
         }
-        if (sum < 0 || !text.substring(sum).equals("crc32c " + checksum(text.substring(0, sum)) + "\n")) {
+        String content = text.substring(0, Math.max(0, checksumIndex));
+        if (checksumIndex < 0 || !text.substring(checksumIndex).equals("crc32c " + checksum(content) + "\n")) {
             throw new IOException(file + " is corrupt: checksum mismatch");
         }
         List<Section> lineage = new ArrayList<>();
         StreamStart origin = new StreamStart("", 0, 0);
         long snapshotBytes = NONE;
         String id = "";
-        for (String line : text.substring(0, sum).lines().skip(1).toList()) {
+        for (String line : content.lines().skip(1).toList()) {
             String[] words = line.split(" ", -1);
             switch (words[0]) {
                 case "origin" ->

@@ -15,8 +15,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An append-only log that buffers a replication stream on disk. It is a sequence of segment files, each made of checksummed blocks. It can
- * be read at any replication offset, and old segments are deleted once they are no longer needed.
+ * An append-only log that buffers a replication stream on disk, as segment files of checksummed blocks. It can be read at any replication
+ * offset, and old segments are deleted. An offset counts the bytes before it: reading at an offset returns the bytes after it.
  */
 final class StreamLog implements StreamBytes {
     /* One thread appends, and any thread reads or releases. Bytes are written at once and never fsynced. So they survive the death
@@ -133,7 +133,7 @@ final class StreamLog implements StreamBytes {
         try {
             while (bytes.isReadable()) {
                 int length = Math.min(bytes.readableBytes(), StreamSegment.MAX_BLOCK_BYTES);
-                StreamSegment segment = segmentFor(reached);
+                StreamSegment segment = segmentToAppendTo(reached);
                 space.reserve(StreamSegment.BLOCK_HEADER_BYTES + length);
                 try {
                     segment.append(bytes, bytes.readerIndex(), length, reached);
@@ -154,7 +154,8 @@ final class StreamLog implements StreamBytes {
         }
     }
 
-    private StreamSegment segmentFor(long offset) throws IOException {
+    /** The last segment, or a new one at this offset if that is full. */
+    private StreamSegment segmentToAppendTo(long offset) throws IOException {
         StreamSegment last = last();
         if (last.size() < segmentBytes) {
             return last;
@@ -179,7 +180,7 @@ final class StreamLog implements StreamBytes {
         synchronized (readLock) {
             try {
                 return seekToBlock(offset).copy(offset, into);
-            } catch (ClosedChannelException e) {
+            } catch (ClosedChannelException e) { // an interrupt closes the channel
                 reader = null;
                 if (Thread.interrupted()) {
                     throw new InterruptedException();
@@ -189,7 +190,7 @@ final class StreamLog implements StreamBytes {
         }
     }
 
-    /** Waits until the byte after an offset has arrived. */
+    /** Waits up to {@code waitNanos} for the byte after an offset, and returns whether it has arrived. */
     private synchronized boolean awaitByte(long offset, long waitNanos) throws IOException, InterruptedException {
         if (offset > end) {
             throw new IOException("Cannot read offset " + offset + ": the spooled stream ends at offset " + end);

@@ -20,7 +20,6 @@ final class StreamSegment {
 
     static final int BLOCK_HEADER_BYTES = 8;
     static final int MAX_BLOCK_BYTES = 64 << 10;
-    /** The distance in bytes between two entries of {@link #sparseIndex}. */
     private static final int INDEX_INTERVAL_BYTES = 256 << 10;
 
     private static final String PREFIX = "stream-";
@@ -40,7 +39,7 @@ final class StreamSegment {
     private final ByteBuffer header = ByteBuffer.allocateDirect(BLOCK_HEADER_BYTES);
     private final CRC32C crc = new CRC32C();
 
-    /** Guarded by this. */
+    /** Where some of the blocks begin, so that a reader need not start at the beginning of the file. Guarded by this. */
     private final List<IndexEntry> sparseIndex = new ArrayList<>();
 
     /** The stream offset at which a block begins, and its position in the file. */
@@ -67,7 +66,8 @@ final class StreamSegment {
         String digits = name.startsWith(PREFIX) && name.endsWith(SUFFIX)
                 ? name.substring(PREFIX.length(), name.length() - SUFFIX.length())
                 : "";
-        return digits.matches("\\d{20}") && digits.compareTo("09223372036854775807") <= 0 ? Long.parseLong(digits) : -1;
+        boolean fitsInLong = digits.matches("\\d{20}") && digits.compareTo("0" + Long.MAX_VALUE) <= 0;
+        return fitsInLong ? Long.parseLong(digits) : -1;
     }
 
     long end() {
@@ -79,11 +79,7 @@ final class StreamSegment {
         return size;
     }
 
-    /**
-     * Verifies all blocks, and truncates the file after the last intact block.
-     *
-     * @return a warning that describes what was cut off; null if the file was intact
-     */
+    /** Verifies all blocks, and truncates the file after the last intact one. Returns a warning if that cut anything off, else null. */
     @Nullable
     String recover() throws IOException {
         long fileSize = Files.size(file);

@@ -22,23 +22,17 @@ import org.jspecify.annotations.Nullable;
 /**
  * Detects that the target has lost copied data, by a flush or a restart. Confined to one thread.
  *
- * <p>When a source shard's snapshot is copied (a full copy), marker fields, the canaries, are written to hashes in many slots of the
- * target. They hold the ID of that full copy. If a canary is missing later, the data is gone too, and a {@code DivergenceException} demands
- * a new full copy.
+ * <p>A full copy writes its ID, as a canary, into the checkpoint hash of every 64th slot, so nearly every node has some. If a canary is
+ * missing later, the data is gone too, and a {@code DivergenceException} demands a new full copy. The checkpoints cannot show such a loss,
+ * since the next transaction recreates them. A canary is written only once.
  */
 public final class Canaries {
-    /* A flush of the target, or a server that restarts without its data, removes the canaries with everything else. The per-slot
-     * checkpoints cannot show such a loss: a slot without a checkpoint looks like a slot that had no writes, and the next transaction
-     * recreates it. That is why a canary is written only once. Every 64th slot has a canary, so each node has some unless it owns very few
-     * slots.
-     *
-     * A server that restarts from an outdated RDB or AOF file still has its canaries, while the shard's progress record, on another server,
-     * still claims the lost writes. So the record is also written beside each canary, where it is rolled back together with the data. The
-     * copy resumes from the earliest of these records, and the checkpoints show what other servers have beyond that.
-     *
-     * A service that hides its replication ID may keep connections open through a failover, and later transactions would then move the
-     * checkpoints past the lost writes. For such a service the canary's value includes the run IDs, so it becomes invalid when a server is
-     * replaced. */
+    /* Two losses leave the canaries in place, and need more:
+     * 1. A server restarts from an outdated RDB or AOF file, while the shard's record, on another server, still claims the lost writes. So
+     * the record is also written beside each canary, where it is rolled back together with the data. The copy resumes from the earliest of
+     * these records, and the checkpoints show what other servers have beyond that.
+     * 2. A service that hides its replication ID fails over, and keeps the connections open. Later transactions would move the checkpoints
+     * past the lost writes. For such a service the canary includes the run IDs, so it becomes invalid when a server is replaced. */
 
     static final int SLOT_STRIDE = 64;
     private static final String DATA_LOST_MESSAGE =
@@ -80,7 +74,7 @@ public final class Canaries {
     }
 
     public void write() throws RetryLaterException, InterruptedException {
-        await(send("HSET", field, expectedValue));
+        await(primaries.sendToSlots(slots, slot -> RespCommand.of("HSET", hashOf(slot), field, expectedValue)));
     }
 
     /** Writes the shard's latest progress record beside each canary. */
@@ -88,13 +82,12 @@ public final class Canaries {
         String text = latest.toString();
         Map<TargetNode, List<RespCommand>> commandsByNode = new HashMap<>();
         for (int slot : slots) {
-            RespCommand write =
-                    RespCommand.of("HSET", primaries.metadataKeys().checkpointKey(slot), recordField(), text);
+            RespCommand write = RespCommand.of("HSET", hashOf(slot), recordField(), text);
             List<RespCommand> commands =
                     commandsByNode.computeIfAbsent(primaries.nodeOf(slot), node -> new ArrayList<>());
-            // A server whose default user may not write skips the transactions of its AOF at a restart. One record on
-            // each node must be lost with them. It is written twice, since a transaction of one write is logged as a
-            // plain command.
+            // If its default user may not write, a restarting server skips the transactions in its AOF, and so loses
+            // copied data. To reveal that, each node's first record is written in a transaction too. It is written
+            // twice, since a transaction of one write is logged as a plain command.
             commands.addAll(commands.isEmpty() ? List.of(MULTI, write, write, EXEC) : List.of(write));
         }
         List<CompletableFuture<List<Reply>>> sent = new ArrayList<>();
@@ -115,8 +108,8 @@ public final class Canaries {
      * @throws DivergenceException if one is missing, or a server has come back with data that are too old
      */
     public ShardRecord check() throws RetryLaterException, InterruptedException {
-        CompletableFuture<List<Reply>> replies = send("HGET", field);
-        CompletableFuture<List<Reply>> storedRecords = send("HGET", recordField());
+        CompletableFuture<List<Reply>> replies = sendRead(field);
+        CompletableFuture<List<Reply>> storedRecords = sendRead(recordField());
         requireAll(await(replies));
         ShardRecord earliest = record;
         for (Reply reply : await(storedRecords)) {
@@ -124,8 +117,7 @@ public final class Canaries {
             if (text == null) {
                 throw new DivergenceException(DATA_LOST_MESSAGE);
             }
-            // resumePointGiven() takes the lower progress of the two. It throws if replaying the stream cannot close
-            // the gap.
+            // Takes the lower progress of the two, or throws if replaying the stream cannot close the gap.
             earliest = ShardRecord.parse(record.shardNumber(), text, primaries.metadataKeys())
                     .resumePointGiven(earliest);
         }
@@ -141,7 +133,7 @@ public final class Canaries {
                         "the target server was replaced, and the new server may be missing writes");
             }
             lastPollNanos = nowNanos;
-            pendingPoll = send("HGET", field);
+            pendingPoll = sendRead(field);
         } else if (replies != null && replies.isDone()) {
             if (!replies.isCompletedExceptionally()) {
                 requireAll(replies.join());
@@ -150,15 +142,12 @@ public final class Canaries {
         }
     }
 
-    /** Sends {@code command key arguments...} for each canary. The key is the hash that also holds the slot's checkpoints. */
-    private CompletableFuture<List<Reply>> send(String command, String... arguments) {
-        String[] args = new String[2 + arguments.length];
-        args[0] = command;
-        System.arraycopy(arguments, 0, args, 2, arguments.length);
-        return primaries.sendToSlots(slots, slot -> {
-            args[1] = primaries.metadataKeys().checkpointKey(slot);
-            return RespCommand.of(args);
-        });
+    private CompletableFuture<List<Reply>> sendRead(String fieldName) {
+        return primaries.sendToSlots(slots, slot -> RespCommand.of("HGET", hashOf(slot), fieldName));
+    }
+
+    private String hashOf(int slot) {
+        return primaries.metadataKeys().checkpointKey(slot);
     }
 
     private List<Reply> await(CompletableFuture<List<Reply>> replies) throws RetryLaterException, InterruptedException {

@@ -11,8 +11,8 @@ import java.util.Map;
 
 /**
  * Records in a target which processes should be copying into it, so that a backup of that target can distinguish a crashed copy from a
- * finished one. A target has either one unnamed copy or several named ones. Each member of a copy renews a lease of its own. The fields are
- * in the copy's checkpoint hash of slot 0, whose readers ignore the fields that they do not know.
+ * finished one: a process that is marked as running but does not renew its lease has crashed. The marks are fields of the copy's checkpoint
+ * hash of slot 0, whose other readers ignore the fields that they do not know.
  */
 public final class CopyLiveness {
 
@@ -50,7 +50,7 @@ public final class CopyLiveness {
      */
     public static List<Writer> read(ServerConnection node) throws RetryLaterException, InterruptedException {
         CopyRegistry.Listing copies =
-                CopyRegistry.Listing.of(node.call("HGETALL", MetadataKeys.UNNAMED.recordsKey()), null);
+                CopyRegistry.Listing.of(node.call("HGETALL", MetadataKeys.UNNAMED.recordsKey()), /* lease= */ null);
         List<Writer> writers = new ArrayList<>();
         if (copies.hasUnnamed()) {
             writers.addAll(read(node, MetadataKeys.UNNAMED));

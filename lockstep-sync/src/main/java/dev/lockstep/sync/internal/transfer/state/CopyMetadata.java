@@ -6,10 +6,10 @@ import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
-/** Reads and writes metadata of a copy in the target. Confined to one thread. */
+/** Reads and writes single facts that a copy keeps in the target beside its records. Confined to one thread. */
 public final class CopyMetadata {
-    /* They are fields of the checkpoints' hash of slot 0. Every release reads only the fields of that hash that it knows, and removes
-     * the hash at a cut-over. */
+    /* They are fields of the checkpoint hash of slot 0. Unlike in the records, a new field there does not disturb older releases: each
+     * reads only the fields that it knows, and removes the whole hash at a cut-over. */
 
     public enum Field {
         /** For each shard: its primary's run id when the shard's copy was last live. */
@@ -23,7 +23,7 @@ public final class CopyMetadata {
         /** For each shard: the epoch millisecond at which its copy last became live. */
         LIVE_AT(true),
 
-        /** The write calls of each server of the target when the copy stopped, until it starts again. */
+        /** How many write commands each target server had run when the copy stopped. It reveals other writers at the next start. */
         STOP_CALLS(false),
 
         /** The number of the target's keys at the same time. */

@@ -35,7 +35,7 @@ public final class CopyOptions implements Cloneable {
     /** What a new copy does with the keys that the target already has. */
     public Existing existing = Existing.FAIL;
 
-    /** Whether a restart refuses another deployment at the target's address. */
+    /** Whether a restart refuses another deployment at the target's address; see {@link TargetPin}. */
     public boolean pinsTarget;
 
     /** Whether a selection that matches none of the source's keys is refused. */
@@ -53,7 +53,7 @@ public final class CopyOptions implements Cloneable {
     public SyncListener listener = SyncListener.NONE;
     /** Whether to start even if the replication backlog would fill the {@code maxmemory} of the source. */
     public boolean ignoresSourceMemory;
-    /** A shard that was last live before this time may follow a source that has lost writes. */
+    /** The user's consent ({@code --accept-loss}): a shard that was last live before this time may follow a source that has lost writes. */
     public Instant acceptsLossUpTo = Instant.EPOCH;
     /** Whether the copy will end with a cut-over, which hands the target over to the application. */
     public boolean endsByCutOver;
@@ -65,7 +65,7 @@ public final class CopyOptions implements Cloneable {
     /** A target that was cut over at or before this time may be overwritten. A later cut-over stops the copy. */
     public Instant overwritesCutOverUpTo = Instant.EPOCH;
 
-    /** Whether this process promotes the target, and so takes the leases from their holders without waiting. */
+    /** Whether this is {@code cut-over --source-lost}, which takes the leases from their holders without waiting. */
     public boolean promotes;
 
     /** The parts of values that may be dropped because an older target cannot store them. */
@@ -74,10 +74,7 @@ public final class CopyOptions implements Cloneable {
     public Member member = Member.ONLY;
     /** The slots of each member. Null unless this process runs as a member. */
     public @Nullable SlotAssignment assignment;
-    /**
-     * Set only while this process divides the slots among the members, for which it locks the whole copy. It is the member that this
-     * process will run as afterwards.
-     */
+    /** Null, unless this process briefly holds the whole copy's lease to assign the slots. It is then the member that it will become. */
     public @Nullable Member assigningMember;
 
     /** Whether to copy by PSYNC or key by key. */

@@ -28,22 +28,17 @@ public record CopyRecord(
 
     public static final CopyRecord EMPTY = new CopyRecord(List.of(), null, null, false);
 
-    /**
-     * Fields of {@link MetadataKeys#recordsKey}, besides one for each source shard, which is named by its number. Add no more: released versions
-     * fail on an unknown field. Use {@link CopyMetadata} instead.
-     */
+    // The hash has these fields, and one for each source shard, named by its number. Add no more, since released
+    // versions fail on an unknown field; use CopyMetadata instead.
     static final String SELECTION_FIELD = "selection";
-
     static final String SOURCE_FIELD = "source";
     static final String STARTED_FIELD = "begun";
     static final String FORMAT_FIELD = "format";
+
     /** The format version of a copy that one process runs. Version 1 stored only the selection and the shards. */
     static final int FORMAT_WITHOUT_MEMBERS = 2;
 
-    /**
-     * For a copy that is split among several members. The fields are the same; the number locks out older releases, which would write
-     * concurrently with the members.
-     */
+    /** For a copy with members. The fields are the same; the number locks out older releases, which would write beside the members. */
     static final int FORMAT_WITH_MEMBERS = 3;
 
     public CopyRecord {
@@ -88,8 +83,7 @@ public record CopyRecord(
                     case STARTED_FIELD -> started = true;
                     case FORMAT_FIELD -> format = requireSupportedFormat(Integer.parseInt(value));
                     default -> {
-                        // Fields with this prefix list the named copies that share the target. Any other field is a
-                        // shard number.
+                        // Apart from the registry of named copies, any other field is a shard number.
                         if (!field.startsWith(CopyRegistry.FIELD_PREFIX)) {
                             shards.add(ShardRecord.parse(Integer.parseInt(field), value, metadataKeys));
                         }
@@ -102,10 +96,9 @@ public record CopyRecord(
                         e);
             }
         }
-        // Even without the started field, a shard record shows that the copy has started. So does a selection in
-        // format 1.
-        return new CopyRecord(
-                shards, selection, source, started || !shards.isEmpty() || (format == 1 && selection != null));
+        // Older releases wrote no field for the start. A shard record shows it too, as does a selection in format 1.
+        boolean isStarted = started || !shards.isEmpty() || (format == 1 && selection != null);
+        return new CopyRecord(shards, selection, source, isStarted);
     }
 
     private static int requireSupportedFormat(int format) {

@@ -17,13 +17,12 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Maintains one copy's entry in the target's registry of named copies. Thread-safe.
- *
- * <p>Copies with {@code --copy-name} may share a target, and the registry ensures that no two of them write the same keys.
+ * Maintains one copy's entry in the target's registry of named copies. Copies with {@code --copy-name} may share a target, and the registry
+ * ensures that no two of them write the same keys. An unnamed copy needs the whole target, and has no entry. Thread-safe.
  */
 public final class CopyRegistry {
-    /* The entries are fields of the hash in which an unnamed copy keeps its records, because older releases fail on an unknown field there.
-     * With a separate key, they would assume that the target has no copy, and remove the data of all sources. */
+    /* An entry is a field "copy:NAME" with the value "SELECTION from SOURCE", in the hash of the unnamed copy's records. An older release
+     * fails on these unknown fields, as intended. If they were elsewhere, it would find no copy, and remove the data of all sources. */
 
     static final String FIELD_PREFIX = "copy:";
 
@@ -61,7 +60,8 @@ public final class CopyRegistry {
                     entries.put(field.substring(FIELD_PREFIX.length()), String.valueOf(value.string()));
                 }
             });
-            return new Listing(entries, fields.size() > entries.size() || (lease != null && lease.bytes() != null));
+            boolean hasUnnamedRecords = fields.size() > entries.size();
+            return new Listing(entries, hasUnnamedRecords || (lease != null && lease.bytes() != null));
         }
 
         public List<String> otherNames(MetadataKeys metadataKeys) {
@@ -139,7 +139,8 @@ public final class CopyRegistry {
             requireNoConflict(listing);
             return;
         }
-        // An entry that is there already needs no check: each later copy was checked against it.
+        // Checks and writes under WATCH, until the entry is stored. An entry that is there already needs no check,
+        // since each later copy was checked against it.
         for (int attempt = 0; !entry.equals(listing.entries().get(metadataKeys().name())); attempt++) {
             if (attempt == MAX_ATTEMPTS) {
                 throw new RetryLaterException(Message.of("sync.target.registry-contended"));
@@ -163,10 +164,7 @@ public final class CopyRegistry {
         }
     }
 
-    /**
-     * Keeps a copy whose entry was removed from resuming, since another copy may have written its keys meanwhile. The caller must hold the
-     * lease.
-     */
+    /** If the copy's entry was removed, another copy may have written its keys, so it must not resume. The caller holds the lease. */
     void deleteRecordsIfUnregistered(ServerConnection node) throws RetryLaterException, InterruptedException {
         if (metadataKeys().isNamed() && read(node).isUnregistered(metadataKeys())) {
             node.call("DEL", metadataKeys().recordsKey(), metadataKeys().checkpointKey(0));
@@ -191,10 +189,7 @@ public final class CopyRegistry {
         }
     }
 
-    /**
-     * Whether the server lists another copy that was also listed at the last registration. That shows that the server is still the same
-     * target. The name alone would not, so the selection and the source must match too.
-     */
+    /** Whether the server lists another copy exactly as it did at the last registration, which shows that it is still the same target. */
     boolean listsKnownCopy(ServerConnection node) throws RetryLaterException, InterruptedException {
         return !Collections.disjoint(
                 otherEntries.entrySet(), read(node).entries().entrySet());

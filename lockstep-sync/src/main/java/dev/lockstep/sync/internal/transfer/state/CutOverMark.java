@@ -28,12 +28,13 @@ import org.jspecify.annotations.Nullable;
  * @param source for messages, without secrets
  */
 public record CutOverMark(KeySelection selection, Instant time, String copyName, String source) {
-    /* The marks of all copies are the fields of one hash, so a copy of any name finds those that concern its keys.
+    /* The marks of all copies are the fields of one hash, so a copy of any name finds those that concern its keys. A field's name is the
+     * selection. Its value is "TIME COPY_NAME SOURCE", to which CutOverMarks adds replication IDs.
      *
-     * The option that overrides a mark names its time. So an option that stays in a service's configuration does not override the
-     * mark of a later cut-over. */
+     * The option that overrides a mark names its time. So an option that stays in a service's configuration does not override the mark of a
+     * later cut-over. */
 
-    /** @param shards the records of the source's shards. By their replication IDs, a running client of the source follows to the target */
+    /** @param shards their replication IDs are stored, by which a running client of the source recognises the target as its successor */
     public RespCommand writeCommand(List<ShardRecord> shards) {
         String value = CutOverMarks.withReplicationIds(
                 time + " " + copyName + " " + source,

@@ -26,7 +26,6 @@ public final class EvictionDetector {
 
     private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final String EVICTED_KEYS = "evicted_keys";
-
     private static final String NO_EVICTIONS_LINE = "\n" + EVICTED_KEYS + ":0\r";
 
     private final TargetNodes primaries;
@@ -35,7 +34,7 @@ public final class EvictionDetector {
 
     private final Map<String, Long> baselineByRunId = new HashMap<>();
     private final Map<TargetNode, CompletableFuture<Reply>> pendingInfo = new HashMap<>();
-    private boolean watching;
+    private boolean hasBaseline;
     private long lastPollNanos;
 
     public EvictionDetector(TargetNodes primaries, CopyMetadata metadata) {
@@ -64,10 +63,10 @@ public final class EvictionDetector {
                 baselineByRunId.entrySet().stream()
                         .map(server -> server.getKey() + "=" + server.getValue())
                         .collect(Collectors.joining(" ")));
-        watching = true;
+        hasBaseline = true;
     }
 
-    /** @throws DivergenceException if a server has evicted keys since the full copy began */
+    /** For a copy that resumes: loads the baseline, and throws {@link DivergenceException} if a server has evicted keys since. */
     public void check() throws RetryLaterException, InterruptedException {
         String storedBaseline = metadata.read(Field.EVICTED);
         if (storedBaseline == null) {
@@ -79,7 +78,7 @@ public final class EvictionDetector {
             baselineByRunId.put(server.substring(0, equals), Long.parseLong(server.substring(equals + 1)));
         }
         primaries.readFacts().forEach(this::requireNoEvictions);
-        watching = true;
+        hasBaseline = true;
     }
 
     /** After {@link #check}: whether each primary is a server process that was one when the full copy began. */
@@ -87,9 +86,9 @@ public final class EvictionDetector {
         return primaries.readFacts().stream().allMatch(server -> baselineByRunId.containsKey(server.text("run_id")));
     }
 
-    /** As {@link #check}, once a second, without waiting. */
+    /** Once there is a baseline, sends INFO every second without waiting. A later call throws if the replies show an eviction. */
     public void poll(long nowNanos) {
-        if (watching && pendingInfo.isEmpty() && nowNanos - lastPollNanos >= POLL_NANOS) {
+        if (hasBaseline && pendingInfo.isEmpty() && nowNanos - lastPollNanos >= POLL_NANOS) {
             lastPollNanos = nowNanos;
             for (TargetNode primary : primaries.all()) {
                 pendingInfo.put(primary, primary.connection().send(RespCommand.INFO));

@@ -14,10 +14,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Acquires the target's lease, and renews it on a background thread.
+ * Acquires the target's lease, and renews it on a background thread. With the lease, it reads what a copy needs to begin: the target's
+ * capabilities, and the stored progress.
  *
- * <p>A copy runs either as a single process, which holds the lease of the whole copy, or as several members with one lease each. Members
- * may write only while the target stores their slot assignment. So a single process marks any assignment as ended before it writes.
+ * <p>A single process holds the lease of the whole copy. It first ends any slot assignment, without which members may not write.
  */
 public final class LeaseKeeper implements AutoCloseable {
 
@@ -31,7 +31,7 @@ public final class LeaseKeeper implements AutoCloseable {
     private CopyRecord storedRecord = CopyRecord.EMPTY;
     private @Nullable SlotAssignment assignment;
     /** The node that stores the lease and the copy's records; null while disconnected. */
-    private @Nullable TargetNode primary;
+    private @Nullable TargetNode recordsNode;
 
     private volatile @Nullable RuntimeException failure;
 
@@ -42,16 +42,15 @@ public final class LeaseKeeper implements AutoCloseable {
         this.thread = Thread.ofPlatform().daemon().name("lockstep-keeper").unstarted(this::renewUntilStopped);
     }
 
-    /** Acquires the lease, reads the target's capabilities and the copy's stored progress, and starts the renewals. */
     public static LeaseKeeper start(TargetAccess targetAccess, TargetLease lease, CopyOptions options)
             throws InterruptedException {
         LeaseKeeper keeper = new LeaseKeeper(targetAccess, lease, options);
         try {
             keeper.acquire();
             keeper.thread.start();
-            // A process that is a member, or is preparing to become one (assigningMember), may be able to join the
-            // assignment, and so leaves it in place.
-            if (options.member.isOnly() && options.assigningMember == null) {
+            // A member, or a process about to become one, may be able to join the assignment.
+            boolean isSingleProcess = options.member.isOnly() && options.assigningMember == null;
+            if (isSingleProcess) {
                 keeper.endAssignment();
             }
         } catch (RetryLaterException e) {
@@ -78,7 +77,6 @@ public final class LeaseKeeper implements AutoCloseable {
     private void acquire() throws RetryLaterException, InterruptedException {
         ServerConnection node = connection();
         lease.acquire(node);
-        // The servers' IDs let a later renewal recognise the target, even if the lease key is lost.
         lease.renewAndTrackServers(node);
         // Dumps a key that acquiring the lease has just written, as a sample of the target's DUMP format.
         String epochKey = new MemberKeys(options.selection.metadataKeys(), options.member).leaseEpochKey();
@@ -87,7 +85,6 @@ public final class LeaseKeeper implements AutoCloseable {
             throw new RetryLaterException(Message.of("sync.target.lease-vanished"));
         }
         targetAccess.setFacts(TargetFacts.query(node, targetAccess.servers().isSharded(), samplePayload));
-        // A copy that was removed from the target's list of named copies must not resume from its old progress.
         lease.registry().deleteRecordsIfUnregistered(node);
         assignment = SlotAssignment.read(node, options.selection.metadataKeys());
         readRecord(node);
@@ -99,8 +96,7 @@ public final class LeaseKeeper implements AutoCloseable {
     }
 
     /**
-     * Ends the slot assignment that the target had when the lease of the whole copy was acquired, and reads what its members have recorded
-     * since.
+     * Ends the slot assignment that was found with the lease, and reads again what its members have recorded.
      *
      * @throws OperatorNeededException if a member is still running; the message names it
      */
@@ -119,18 +115,18 @@ public final class LeaseKeeper implements AutoCloseable {
     }
 
     private ServerConnection connection() throws RetryLaterException, InterruptedException {
-        TargetNode current = primary;
+        TargetNode current = recordsNode;
         if (current == null || current.link().isLost()) {
             current = targetAccess.connectToRecords();
-            primary = current;
+            recordsNode = current;
         }
         return current.connection();
     }
 
     private void disconnect() {
-        if (primary != null) {
-            primary.close();
-            primary = null;
+        if (recordsNode != null) {
+            recordsNode.close();
+            recordsNode = null;
         }
     }
 
@@ -174,9 +170,8 @@ public final class LeaseKeeper implements AutoCloseable {
         thread.interrupt();
         try {
             thread.join(targetAccess.timeout().toMillis());
-            if (primary != null) {
+            if (recordsNode != null) {
                 lease.release(connection());
-                // Deletes the keys that allowed this process's connections to write.
                 targetAccess.fence().revokeOwnPermits(targetAccess);
             }
         } catch (RetryLaterException | RuntimeException e) {

@@ -30,7 +30,7 @@ public final class Membership {
         this.metadataKeys = options.selection.metadataKeys();
     }
 
-    /** The part of a client name that identifies a member, {@code deal.ASSIGNMENT_ID.MEMBER_INDEX.}; empty for a single process. */
+    /** The part of a client name that identifies a member; empty for a single process. "deal" marks the ID of the assignment. */
     String connectionLabel() {
         return options.assignment == null ? "" : "deal." + options.assignment.id() + "." + options.member.index() + ".";
     }
@@ -43,10 +43,7 @@ public final class Membership {
                 && !connectionName.contains(connectionLabel());
     }
 
-    /**
-     * Set by the member that removes the assignment at the cut-over. That member continues without an assignment, and may block the other
-     * members' writes.
-     */
+    /** Set by the member that removes the assignment at the cut-over. It may go on writing without one, and may fence the other members. */
     public void setOutlivesAssignment(boolean outlives) {
         outlivesAssignment = outlives;
     }
@@ -56,13 +53,13 @@ public final class Membership {
         return options.assignment != null && options.assignment.equals(SlotAssignment.read(node, metadataKeys));
     }
 
-    /** Returns why this process may no longer write; null if it may. Restores a member's assignment in a target that was emptied. */
+    /** At each renewal: returns why a member may no longer write; null if it may. Restores its assignment if the target was emptied. */
     @Nullable
-    String recheck(ServerConnection node) throws RetryLaterException, InterruptedException {
+    String recheckAssignment(ServerConnection node) throws RetryLaterException, InterruptedException {
         return options.assignment == null ? null : recheckAfterLeaseLoss(node);
     }
 
-    /** As {@link #recheck}. A single process also checks that no members have started while it had no lease. */
+    /** As {@link #recheckAssignment}. A single process also checks that no members have started while it had no lease. */
     @Nullable
     String recheckAfterLeaseLoss(ServerConnection node) throws RetryLaterException, InterruptedException {
         SlotAssignment ownAssignment = options.assignment;
@@ -84,10 +81,9 @@ public final class Membership {
             if (cutOverRejection != null) {
                 return cutOverRejection;
             }
-            // A process that ends an assignment leaves the lease's epoch counter. If that is gone too, the target was
-            // emptied.
+            // A takeover leaves the lease's epoch in place. If that is gone too, the target was emptied.
             if (node.call("GET", metadataKeys.leaseEpochKey()).bytes() == null) {
-                write(node, ownAssignment, "NX");
+                write(node, RespCommand.of("SET", metadataKeys.slotAssignmentKey(), ownAssignment.toString(), "NX"));
                 stored = SlotAssignment.read(node, metadataKeys);
             }
         }
@@ -101,15 +97,12 @@ public final class Membership {
     /** Stores a new assignment. The caller holds the lease of the whole copy, and has ended the previous assignment. */
     public void storeAssignment(ServerConnection node, SlotAssignment assignment)
             throws RetryLaterException, InterruptedException {
-        write(node, assignment);
+        write(node, RespCommand.of("SET", metadataKeys.slotAssignmentKey(), assignment.toString()));
     }
 
-    private void write(ServerConnection node, SlotAssignment assignment, String... condition)
+    private void write(ServerConnection node, RespCommand setAssignment)
             throws RetryLaterException, InterruptedException {
-        List<String> set = new ArrayList<>(List.of("SET", metadataKeys.slotAssignmentKey(), assignment.toString()));
-        set.addAll(List.of(condition));
-        node.callInTransaction(
-                RespCommand.of(set.toArray(String[]::new)), setFormatCommand(CopyRecord.FORMAT_WITH_MEMBERS));
+        node.callInTransaction(setAssignment, setFormatCommand(CopyRecord.FORMAT_WITH_MEMBERS));
     }
 
     /** Removes an ended assignment, so that a single process of any release can continue. */
@@ -125,15 +118,15 @@ public final class Membership {
     }
 
     /**
-     * Ends the target's assignment. Waits for the expiry of leases that are not being renewed. The caller holds the lease of the whole
-     * copy.
+     * Marks the assignment as ended, and deletes its members' leases. The caller holds the lease of the whole copy. Unless it promotes the
+     * target, it first waits until those leases have expired.
      *
      * @throws OperatorNeededException if a member is still running; the message names it
      */
     void endAssignment(TargetAccess targetAccess, SlotAssignment assignment)
             throws RetryLaterException, InterruptedException {
         if (!options.promotes) {
-            // Unlike connect(), this kills no member's connections.
+            // connect() would fence the members, which must not happen while one may be alive.
             try (TargetNode records = targetAccess.connectToRecords()) {
                 awaitLeaseExpiry(records.connection(), assignment);
             }
@@ -148,7 +141,6 @@ public final class Membership {
         }
     }
 
-    /** The command that deletes the leases and the epochs of all members. */
     public RespCommand deleteLeasesCommand(SlotAssignment assignment) {
         List<String> arguments = new ArrayList<>(List.of("DEL"));
         for (Member member : assignment.members()) {
@@ -183,11 +175,7 @@ public final class Membership {
         }
     }
 
-    /**
-     * For a dry run, which does not wait for leases to end.
-     *
-     * @return why a process with these options cannot begin beside the members that have a lease; null if it can
-     */
+    /** For a dry run, which waits for no lease: why a process with these options cannot begin beside the members; null if it can. */
     public static @Nullable String findConflict(ServerConnection node, CopyOptions options, boolean isSameSource)
             throws RetryLaterException, InterruptedException {
         MetadataKeys metadataKeys = options.selection.metadataKeys();

@@ -45,6 +45,7 @@ public record ShardRecord(
     /** What a key-by-key copy, which has no snapshot, stores as the snapshot id. */
     public static final String KEYWISE = "keywise";
 
+    // The stored text is "name=value" words. These four names differ from the components, and must stay as they are.
     private static final String COPY_ID_FIELD = "generation";
     private static final String REPLICATION_ID_FIELD = "history";
     private static final String SNAPSHOT_POSITION_FIELD = "mark";
@@ -130,12 +131,12 @@ public record ShardRecord(
     }
 
     /**
-     * Returns the record to resume from after a target server has lost its latest writes, and has only the data that this record describes.
-     * The result has the lower offset, snapshot position and phase of the two records.
+     * Returns the record to resume from, if a target server holds only the data that this record describes. The result has the lower
+     * offset, snapshot position and phase of the two records.
      *
      * @param latest the shard's current record. The two are not written atomically, so it may also be one update behind this record.
-     * @throws DivergenceException if replaying the stream cannot restore the lost data, because a full copy, a repair or a slot move came
-     *     in between
+     * @throws DivergenceException if replaying the stream cannot restore the lost data: a full copy, a repair or a slot move came in
+     *     between
      */
     ShardRecord resumePointGiven(ShardRecord latest) {
         boolean isOlder = offset < latest.offset;
@@ -230,7 +231,6 @@ public record ShardRecord(
         return new SlotRange(Integer.parseInt(text.substring(0, dash)), Integer.parseInt(text.substring(dash + 1)));
     }
 
-    /** The text that is stored in the target. */
     @Override
     public String toString() {
         return String.join(

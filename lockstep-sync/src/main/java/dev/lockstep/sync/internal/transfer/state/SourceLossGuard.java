@@ -17,13 +17,14 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Stores in the target what a copy needs to notice that its source has lost writes, and a loss that was noticed. A recorded loss stops the
- * copy until the user accepts it, or a server with the writes takes over. Both copy methods use the same fields, so the guard survives a
- * switch between them. Confined to one thread.
+ * Keeps a copy from following a source that has lost writes, as after a restart without data, when the target may hold their only copy. The
+ * callers detect the loss. This class stores in the target what they need: the source's processes when each shard was last live, and a loss
+ * once it is found. That stops the copy until the user accepts it, or a server with the writes takes over. PSYNC and key-by-key copies use
+ * the same fields, so the guard survives a switch between them. Confined to one thread.
  */
 public final class SourceLossGuard {
 
-    /** The shard number for a guard that covers all shards, as that of a key-by-key copy does. */
+    /** The shard number of a guard that covers all shards, as a key-by-key copy's does. Real shards are numbered from 1. */
     public static final int ALL_SHARDS = 0;
 
     private static final Pattern LIVE_FIELD = Pattern.compile("(\\d{1,9}):" + Field.LIVE);
@@ -34,7 +35,6 @@ public final class SourceLossGuard {
     private final CopyMetadata metadata;
     private final int shardNumber;
 
-    /** @param shardNumber of the source shard, or {@link #ALL_SHARDS} */
     public SourceLossGuard(CopyOptions options, Clocks clocks, TargetStore store, int shardNumber) {
         this.options = options;
         this.clocks = clocks;
@@ -43,11 +43,7 @@ public final class SourceLossGuard {
         this.shardNumber = shardNumber;
     }
 
-    /**
-     * Records that the copy is live, which uses up any consent to a loss.
-     *
-     * @param primaries the source's primaries, by shard number
-     */
+    /** Records that the copy is live with these primaries, by shard number. That clears its loss, and uses up any consent to one. */
     public void arm(Deployment source, Map<Integer, SourceProcess> primaries)
             throws RetryLaterException, InterruptedException {
         long nowMillis = clocks.nowMillis();
@@ -59,7 +55,7 @@ public final class SourceLossGuard {
         }
         metadata.write(Field.LIVE_AT, Long.toString(nowMillis));
         metadata.write(Field.SOURCE, DeploymentIdentity.configuredAddress(source));
-        String loss = metadata.read(Field.LOST);
+        String loss = metadata.read(Field.LOST); // "SHARD_NUMBER ADDRESS"
         if (loss != null && isOwnShard(Integer.parseInt(loss.substring(0, loss.indexOf(' '))))) {
             metadata.remove(Field.LOST);
         }
@@ -131,7 +127,7 @@ public final class SourceLossGuard {
         metadata.remove(Field.LOST);
     }
 
-    /** The option that accepts the losses so far, and no later one. */
+    /** The option that accepts the losses so far. Its time precedes the next {@link #arm}, so it does not accept a later loss. */
     public String acceptOption() throws RetryLaterException, InterruptedException {
         return "--accept-loss " + Instant.ofEpochMilli(Math.max(clocks.nowMillis(), liveAtMillis() + 1));
     }

@@ -26,13 +26,14 @@ import org.jspecify.annotations.Nullable;
  * The IDs by which a copy recognises its target. They are read on the connection that is about to write, because the topology may follow a
  * rebuilt deployment, and an address may lead to several servers. One common ID is enough. Immutable.
  *
- * @param ids each is a kind, a space and a value
+ * @param ids each is a kind and a value: {@code run ID}, {@code history REPLICATION_ID}, {@code node CLUSTER_NODE_ID}, {@code data ID}, or
+ *     {@code copy NAME ID} for the data ID of another named copy
  */
 public record TargetIdentity(Set<String> ids) {
 
-    /* Run IDs survive a flush, replication IDs a failover, and the IDs of cluster nodes the loss of a shard. A restart from an
-     * append-only file keeps only the data, so the data has an ID too: the leading digits of the lease's epoch. Every release increments,
-     * restores and removes that key, so the ID also survives a rollback. */
+    /* Each kind survives a different event: run IDs a flush, replication IDs a failover, and the IDs of cluster nodes the loss of a shard.
+     * A restart from an append-only file keeps only the data, so the data has an ID too: the leading digits of the lease's epoch. Older
+     * releases also increment, restore and remove that key, so the ID survives a downgrade. */
 
     static final TargetIdentity UNKNOWN = new TargetIdentity(Set.of());
 
@@ -67,7 +68,7 @@ public record TargetIdentity(Set<String> ids) {
                 .collect(Collectors.toSet()));
     }
 
-    /** Adds the IDs that are stored with the data. Another member or named copy may have been the first to refill an emptied target. */
+    /** Adds the data IDs of this copy, of its members, and of the other named copies. Any of them may be the first to refill a target. */
     TargetIdentity withStoredIds(ServerConnection node, MetadataKeys keys, int memberCount)
             throws RetryLaterException, InterruptedException {
         List<RespCommand> commands =
@@ -77,7 +78,7 @@ public record TargetIdentity(Set<String> ids) {
         members.forEach(member -> commands.add(RespCommand.of("GET", new MemberKeys(keys, member).leaseEpochKey())));
         List<Reply> replies = node.callAllOrThrow(commands);
         Set<String> all = new HashSet<>(ids);
-        CopyRegistry.Listing listing = CopyRegistry.Listing.of(replies.get(0), null);
+        CopyRegistry.Listing listing = CopyRegistry.Listing.of(replies.get(0), /* lease= */ null);
         for (String name : listing.otherNames(keys)) {
             String epoch = node.get(new MetadataKeys(name).leaseEpochKey());
             add(all, "copy " + name + " ", Long.toString(dataIdOf(epoch)));
@@ -104,11 +105,12 @@ public record TargetIdentity(Set<String> ids) {
                 .min();
     }
 
+    /** Whether run IDs are known, and this one is not among them. */
     boolean hasOnlyOtherRunId(String runId) {
         return !ids.contains(RUN + runId) && ids.stream().anyMatch(id -> id.startsWith(RUN));
     }
 
-    /** Servers that hide all their IDs cannot be told apart. */
+    /** Whether the two have an ID in common. Two that have no IDs at all also match, since they cannot be told apart. */
     boolean matches(TargetIdentity other) {
         return ids.equals(other.ids) || !Collections.disjoint(ids, other.ids);
     }

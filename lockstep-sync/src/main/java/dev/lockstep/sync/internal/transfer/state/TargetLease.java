@@ -24,15 +24,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A lease, stored as an expiring key in the target, that lets only one process at a time run a copy. After a crash, the successor takes
- * over when the lease expires. A second key, the epoch, counts the acquisitions, and has an ID of the data ({@link TargetIdentity}).
- * Thread-safe.
+ * The lease that lets only one process at a time run a copy, or one member of it. Copies with {@code --copy-name} each have their own.
+ * After a crash, the successor takes over when the lease expires. Thread-safe.
  *
- * <p>Copies with {@code --copy-name} may share a target, and each has its own lease. So has each member of a copy.
+ * <p>The lease key names its owner. The epoch key holds {@code dataId * EPOCHS_PER_DATA_ID + acquisitions}. The data ID is drawn at the
+ * first acquisition, and shows later that a server still has the same data.
  */
 public final class TargetLease implements WriteLease {
-    /* A paused process does not know that its lease has expired, and its requests may still be in transit. The class Fence keeps the
-     * target from executing them.
+    /* A paused process does not know that its lease has expired, so Fence keeps the target from executing its late requests.
+     *
      * The lease is in slot 0 of the target, where a failover may lose it. A renewal handles these cases:
      * 1. The lease names this process: extend it.
      * 2. It names another process, or is missing and the epoch has changed: stop.
@@ -54,7 +54,6 @@ public final class TargetLease implements WriteLease {
     private final CopyOptions options;
     private final MetadataKeys metadataKeys;
     private final CopyRegistry registry;
-    /** Checks the slot assignment stored in the target, so that members and a single process never write at the same time. */
     private final Membership membership;
 
     private final String leaseKey;
@@ -66,11 +65,7 @@ public final class TargetLease implements WriteLease {
     /** Why this process lost the target; null if it has not. */
     private volatile @Nullable String lostReason;
 
-    /**
-     * Each instance gets a random ID, which distinguishes several runs within one process.
-     *
-     * @param source names the source in the target's list of copies, without secrets
-     */
+    /** @param source names the source in the target's list of copies, without secrets */
     public TargetLease(ServerAccess target, String source, CopyOptions options, LongSupplier wallClockMillis) {
         this.wallClockMillis = wallClockMillis;
         this.target = target;
@@ -78,7 +73,7 @@ public final class TargetLease implements WriteLease {
         this.options = options;
         this.registry = new CopyRegistry(options.selection, source);
         this.metadataKeys = registry.metadataKeys();
-        this.instanceId = Long.toHexString(new SecureRandom().nextLong());
+        this.instanceId = Long.toHexString(new SecureRandom().nextLong()); // distinguishes runs within one process
         this.membership = new Membership(options);
         this.leaseKey = new MemberKeys(metadataKeys, options.member).leaseOwnerKey();
         this.epochKey = new MemberKeys(metadataKeys, options.member).leaseEpochKey();
@@ -143,7 +138,7 @@ public final class TargetLease implements WriteLease {
     }
 
     /**
-     * Takes the lease. Waits for the end of a lease that is not being renewed.
+     * Takes the lease. Waits for the end of a lease that is not being renewed, except in a promotion, which overwrites it.
      *
      * @throws OperatorNeededException if another live process is the owner; the message names it
      */
@@ -157,15 +152,15 @@ public final class TargetLease implements WriteLease {
             pollOwner(node, renewalDetector);
         }
         long acquired = node.call("INCR", epochKey).number(0);
-        if (acquired < TargetIdentity.EPOCHS_PER_DATA_ID) {
+        if (acquired < TargetIdentity.EPOCHS_PER_DATA_ID) { // the epoch has no data ID yet
             acquired += chooseDataId(node) * TargetIdentity.EPOCHS_PER_DATA_ID;
             node.call("SET", epochKey, Long.toString(acquired));
         }
         epoch = acquired;
-        stopIfRejected(node, membership.recheck(node));
+        stopIfRejected(node, membership.recheckAssignment(node));
     }
 
-    /** Prefers the ID that the pins of the copy's other members have. */
+    /** A member takes the whole copy's data ID. Otherwise the pinned one is reused, so that the pins of all processes stay valid. */
     private long chooseDataId(ServerConnection node) throws RetryLaterException, InterruptedException {
         long ofWholeCopy =
                 options.member.isOnly() ? 0 : TargetIdentity.dataIdOf(node.get(metadataKeys.leaseEpochKey()));
@@ -203,24 +198,25 @@ public final class TargetLease implements WriteLease {
         Thread.sleep(LeaseRenewalDetector.POLL_MILLIS);
     }
 
+    /** Unless the rejection is null, gives up the target for good, and throws. If a promotion is the cause, the message says that. */
     private void stopIfRejected(ServerConnection node, @Nullable String rejection)
             throws RetryLaterException, InterruptedException {
-        if (rejection != null) {
-            boolean isPromoted = epoch != 0 && isPromoted(node);
-            if (isPromoted && options.promotes) {
-                throw new RetryLaterException("another command is already promoting the target");
-            }
-            if (isPromoted) {
-                pin.onHandedOver(CutOverMark.latestOf(metadataKeys, CutOverMark.read(node))
-                        .map(CutOverMark::time)
-                        .orElse(Instant.ofEpochMilli(wallClockMillis.getAsLong())));
-            }
-            lostReason = isPromoted
-                    ? "Sync has stopped, because the target was promoted with cut-over --source-lost. Disable any"
-                            + " automatic restart of this sync"
-                    : rejection;
-            throwIfLost();
+        if (rejection == null) {
+            return;
         }
+        boolean hasHeldLease = epoch != 0;
+        if (!hasHeldLease || !isPromoted(node)) {
+            lostReason = rejection;
+        } else if (options.promotes) {
+            throw new RetryLaterException("another command is already promoting the target");
+        } else {
+            pin.onHandedOver(CutOverMark.latestOf(metadataKeys, CutOverMark.read(node))
+                    .map(CutOverMark::time)
+                    .orElse(Instant.ofEpochMilli(wallClockMillis.getAsLong())));
+            lostReason = "Sync has stopped, because the target was promoted with cut-over --source-lost. Disable any"
+                    + " automatic restart of this sync";
+        }
+        throwIfLost();
     }
 
     /** Whether a promotion of this copy has the lease, or has left its mark. */
@@ -231,7 +227,7 @@ public final class TargetLease implements WriteLease {
                         && CutOverMark.rejectionReason(CutOverMark.read(node), options) != null);
     }
 
-    /** Renews the lease. Call it every second or two. */
+    /** Renews the lease, and remembers the servers' IDs, to recognise the target if the lease is lost. Call it every second or two. */
     void renewAndTrackServers(ServerConnection node) throws RetryLaterException, InterruptedException {
         // Read first, so that the renewal confirms that these servers are the target.
         TargetIdentity servers = TargetIdentity.ofServers(node, target.isSharded());
@@ -263,6 +259,7 @@ public final class TargetLease implements WriteLease {
             holder = reacquire(node);
         }
         if (!owner.equals(holder)) {
+            // Case 2 above. Both calls throw; they differ only in the explanation.
             if (!hasOwnDataId(node) && !knownServers.matches(TargetIdentity.ofServers(node, target.isSharded()))) {
                 stopIfRejected(
                         node,
@@ -275,7 +272,7 @@ public final class TargetLease implements WriteLease {
                             + " took over while this process was stalled or disconnected");
         }
         node.call("PEXPIRE", leaseKey, LEASE_MILLIS);
-        stopIfRejected(node, membership.recheck(node));
+        stopIfRejected(node, membership.recheckAssignment(node));
         registry.restoreEntry(node);
     }
 
@@ -301,7 +298,7 @@ public final class TargetLease implements WriteLease {
     }
 
     /**
-     * Whether this process may acquire a missing lease again: it expired without a new owner, or the target was emptied.
+     * Whether this process may acquire a missing lease again (cases 3 and 4 above). In case 4 it also adopts the servers as its target.
      *
      * @throws OperatorNeededException if this is another server, with data of its own, or a cut-over has ended the copy
      */
@@ -313,7 +310,8 @@ public final class TargetLease implements WriteLease {
         // A later process may have handed the target over to the application while this one was frozen.
         stopIfRejected(node, CutOverMark.rejectionReason(CutOverMark.read(node), options));
         TargetIdentity servers = TargetIdentity.ofServers(node, target.isSharded());
-        // Recognition comes after the keys, which another thread or process of this copy may just have written.
+        // The last test repeats the first, since another thread of this copy may just have adopted the servers and
+        // written those keys. Another process would have left its registry entry or assignment.
         if (!knownServers.matches(servers)
                 && TargetIdentity.holdsKeys(target, node)
                 && !isRecognisedAsTarget(node, servers)) {
@@ -352,10 +350,7 @@ public final class TargetLease implements WriteLease {
                 RespCommand.of("SET", epochKey, Long.toString(epoch)));
     }
 
-    /**
-     * Deletes the lease, so that a successor need not wait. Also deletes the epoch if this was the first acquisition and no copy was
-     * recorded.
-     */
+    /** Deletes the lease, so that a successor need not wait. A first run that has recorded no copy leaves no epoch behind either. */
     void release(ServerConnection node) throws RetryLaterException, InterruptedException {
         if (owner.equals(node.get(leaseKey))) {
             boolean unused =

@@ -25,15 +25,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps the {@link TargetIdentity} in a file, so that a restarted copy refuses another deployment at its target's address. Does nothing
- * with {@code --no-pin-target}. Thread-safe.
+ * Keeps the {@link TargetIdentity} in a local file, the pin, so that a restarted copy does not overwrite another deployment at its target's
+ * address. The file has a header, and one ID per line. Does nothing with {@code --no-pin-target}. Thread-safe.
  */
 public final class TargetPin {
 
     private static final Logger LOG = LoggerFactory.getLogger(TargetPin.class);
     private static final String HEADER = "lockstep-target-pin 1";
 
-    /** Begins the ID that has the time at which the target was handed to the application. */
+    /** A line with this prefix is no ID, but the time at which the target was handed to the application. */
     private static final String ENDED = "ended ";
 
     private final ServerAccess target;
@@ -46,7 +46,7 @@ public final class TargetPin {
     /** The identity at the lease's last renewal. */
     private TargetIdentity latest = TargetIdentity.UNKNOWN;
 
-    private boolean active;
+    private boolean isSavingEnabled;
     private boolean saveFailed;
 
     /** @throws OperatorNeededException if the file cannot be read */
@@ -81,21 +81,22 @@ public final class TargetPin {
     /** Why the copy must not write to the deployment whose slot 0 this node owns; null if it may. Changes nothing. */
     public synchronized @Nullable String rejectionReason(ServerConnection node)
             throws RetryLaterException, InterruptedException {
-        // The keys are read first: a process that refills the target stores its IDs before any key.
+        // An empty deployment is always accepted. Its keys are checked before its IDs, since another process of this
+        // copy that refills it stores the IDs first.
         if (pinned == null || !TargetIdentity.holdsKeys(target, node)) {
             return null;
         }
         if (pinned.matches(withStoredIds(TargetIdentity.ofServers(node, target.isSharded()), node))) {
-            // The mark has the better message.
-            String end = describeEnd(pinned);
-            return end != null && CutOverMark.read(node).isEmpty() ? end : null;
+            // The same target, but it may have been handed over. If it has a cut-over mark, that check reports it.
+            String handOverRejection = findHandOverRejection(pinned);
+            return handOverRejection != null && CutOverMark.read(node).isEmpty() ? handOverRejection : null;
         }
         return node
                 + " is not the target that this sync copied to before, and already holds keys. Check which server the"
                 + " target address points to. " + overwriteAdvice();
     }
 
-    private @Nullable String describeEnd(TargetIdentity identity) {
+    private @Nullable String findHandOverRejection(TargetIdentity identity) {
         return identity.ids().stream()
                 .filter(id -> id.startsWith(ENDED))
                 .map(id -> Instant.parse(id.substring(ENDED.length())))
@@ -108,8 +109,8 @@ public final class TargetPin {
     }
 
     /**
-     * Records that a cut-over or a promotion has ended the copy. Its mark does not survive a flush, or a restart of the target from an older
-     * snapshot.
+     * Records that a cut-over or a promotion has ended the copy, and stops saving. The cut-over mark in the target says the same, but does
+     * not survive a flush, or a restart from an older snapshot.
      *
      * @param time not after the mark's, so that the same {@code --overwrite-cut-over} overrides both
      */
@@ -118,9 +119,9 @@ public final class TargetPin {
             Set<String> ids = new HashSet<>(pinned.ids());
             ids.add(ENDED + time.truncatedTo(ChronoUnit.SECONDS));
             latest = new TargetIdentity(ids);
-            active = true;
+            isSavingEnabled = true;
             save();
-            active = false;
+            isSavingEnabled = false;
         }
     }
 
@@ -136,7 +137,7 @@ public final class TargetPin {
 
     /** Whether this run has not begun to write, and the last one wrote to another server process. Always false for a cluster. */
     public synchronized boolean isNewProcess(String runId) {
-        return !active && pinned != null && pinned.hasOnlyOtherRunId(runId);
+        return !isSavingEnabled && pinned != null && pinned.hasOnlyOtherRunId(runId);
     }
 
     synchronized OptionalLong dataId() {
@@ -160,13 +161,12 @@ public final class TargetPin {
 
     /** Writes the file from now on. Called once the copy has accepted its target, so that a refused start pins nothing. */
     public synchronized void activate() {
-        active = options.pinsTarget;
-
+        isSavingEnabled = options.pinsTarget;
         save();
     }
 
     private void save() {
-        if (!active || latest.equals(pinned)) {
+        if (!isSavingEnabled || latest.equals(pinned)) {
             return;
         }
         try {

@@ -21,9 +21,8 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads and writes the progress that a copy stores in its target, so that it can resume after a restart. Confined to one thread.
- *
- * <p>One hash holds the records, and each slot has a hash of checkpoints. Checkpoints are valid only for one full copy.
+ * Reads and writes the progress that a copy stores in its target, so that it can resume after a restart: one hash of records, and a hash of
+ * checkpoints in each slot. Checkpoints are valid only for one full copy. Confined to one thread.
  */
 public final class TargetStore {
 
@@ -31,7 +30,7 @@ public final class TargetStore {
 
     private final TargetNodes primaries;
     private final ServerConnection connection;
-    /** Null until they are watched. */
+    /** Null until {@link #watchCanaries} is called. */
     private @Nullable Canaries canaries;
 
     public TargetStore(TargetNodes primaries) {
@@ -95,10 +94,7 @@ public final class TargetStore {
         }
     }
 
-    /**
-     * Writes a shard's record. A duplicate is first stored beside each canary, so that a server that restarts with old data shows how far
-     * it had got.
-     */
+    /** Writes a shard's record. It is first stored beside each canary, where it shows how far a server with old data had got. */
     public void write(ShardRecord record) throws RetryLaterException, InterruptedException {
         if (canaries != null) {
             canaries.writeRecord(record);
@@ -125,7 +121,6 @@ public final class TargetStore {
         return primaries.metadataKeys();
     }
 
-    /** The connection to the owner of slot 0, which stores the records. */
     public ServerConnection connection() {
         return connection;
     }
