@@ -75,17 +75,18 @@ public final class AofFolderWriter {
             VerifiedServerData shard, Path tempFolder, String name, VerifiedServerData.Progress progress)
             throws InterruptedException {
         try {
-            write(shard, tempFolder.resolve(name), progress);
+            writeDataDirectory(shard, tempFolder.resolve(name), progress);
         } catch (IOException e) {
             throw failure(Objects.requireNonNullElse(tempFolder.getParent(), tempFolder), e);
         }
     }
 
-    private static void write(VerifiedServerData shard, Path folder, VerifiedServerData.Progress progress)
+    private static void writeDataDirectory(VerifiedServerData shard, Path folder, VerifiedServerData.Progress progress)
             throws IOException, InterruptedException {
         PrivateFiles.createSubfolder(PrivateFiles.createSubfolder(folder).resolve(RunFile.AOF_FOLDER));
         StringBuilder manifest = new StringBuilder();
-        // If the data of other shards must be left out, all increments are merged into one.
+        // Each file is copied, unless the files have keys that the shard does not own at the restore point, as after an
+        // unfinished slot import. The result is then two files: the snapshot (0) and one filtered increment (1).
         boolean isFiltered = !shard.droppedSlots().isEmpty();
         int fileCount = isFiltered ? 2 : shard.files().size();
         for (int number = 0; number < fileCount; number++) {
@@ -107,7 +108,8 @@ public final class AofFolderWriter {
             if (facts.importRecordsEnd() == 0) {
                 copyRange(from, 0, from.end(), out, progress);
             } else {
-                // These records crash a Valkey that is no cluster node. A checksum of zero means "not computed".
+                // Leave out Valkey's records of running slot imports, which crash a Valkey that is no cluster node.
+                // That invalidates the snapshot's final checksum, so write zero, which means "not computed".
                 copyRange(from, 0, facts.importRecordsStart(), out, progress);
                 copyRange(from, facts.importRecordsEnd(), from.snapshotEnd() - Long.BYTES, out, progress);
                 Disk.write(out, ByteBuffer.allocate(Long.BYTES));
@@ -128,6 +130,7 @@ public final class AofFolderWriter {
         }
     }
 
+    /** Writes a DEL for each snapshot key in a dropped slot, and then the commands of all increments, except those in dropped slots. */
     private static void writeFilteredIncrement(VerifiedServerData shard, Path to, VerifiedServerData.Progress progress)
             throws IOException, InterruptedException {
         DroppedSlots dropped = shard.droppedSlots();

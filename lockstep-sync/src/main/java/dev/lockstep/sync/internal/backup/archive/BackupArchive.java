@@ -54,7 +54,8 @@ public final class BackupArchive implements AutoCloseable {
         this.lock = lock;
         this.warnings = warnings;
         BackupFolder existing = BackupFolder.isBackup(folder) ? BackupFolder.open(folder) : null;
-        // One number stays unused, because index files are uploaded under the number before the session's.
+        // Start above all existing files. One number stays free, for uploaded indexes: they get the session's minus
+        // one.
         long minNumber = existing == null ? 0 : existing.metadata().maxFileNumber + 2;
         this.sessionId = FileId.withRandomTag(Math.max(now.getEpochSecond(), minNumber));
         this.lastId = sessionId;
@@ -168,6 +169,7 @@ public final class BackupArchive implements AutoCloseable {
         }
     }
 
+    /** Deletes what a killed process has left: its spools, and the runs that it was creating or deleting. */
     private void removeUnfinished() throws IOException {
         removeSpools();
         for (Path shard : FileId.listFiles(folder, BackupRun.SHARD_PREFIX).values()) {
@@ -204,7 +206,7 @@ public final class BackupArchive implements AutoCloseable {
         return lastRead;
     }
 
-    /** The file ID of this process. It sorts after all existing IDs, and before all new ones. */
+    /** The ID of this backup process, which is called a session. It sorts after all earlier file IDs, and before all new ones. */
     public FileId sessionId() {
         return sessionId;
     }
@@ -217,8 +219,8 @@ public final class BackupArchive implements AutoCloseable {
     /** Replaces the header's list of files that must exist, from which a reader detects lost files. */
     synchronized void updateHeader(Map<String, BackupHeader.RequiredFile> files) throws IOException {
         if (!files.equals(header.requiredFiles()) || !header.equals(BackupHeader.read(folder))) {
-            BackupHeader next =
-                    new BackupHeader(header.deployment(), header.identity(), header.retention(), files, null);
+            BackupHeader next = new BackupHeader(
+                    header.deployment(), header.identity(), header.retention(), files, /* damage= */ null);
             next.write(folder);
             header = next;
         }

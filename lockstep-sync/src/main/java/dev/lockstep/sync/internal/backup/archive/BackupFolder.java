@@ -35,10 +35,11 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A read-only view of a backup folder at the time it was opened. Immutable.
+ * A read-only view of a backup folder at the time it was opened. It answers queries from the folder's metadata, and from the
+ * {@link Timeline}, which groups the restorable moments into segments. Immutable.
  *
- * <p>This takes no lock, so a backup may be running. Opening checks file sizes, but not checksums. Every method throws
- * {@link OperatorNeededException} if the folder cannot be read.
+ * <p>It takes no lock, so a backup may be running. Opening checks file sizes, but not checksums, and throws {@link OperatorNeededException}
+ * if the folder cannot be read.
  */
 public final class BackupFolder {
     /**
@@ -157,10 +158,7 @@ public final class BackupFolder {
         return timeline.latest().map(Segment::lastTime);
     }
 
-    /**
-     * The time of the latest restorable periodic moment; empty unless the backup process with this ID recorded it. All file IDs of a
-     * process share a tag.
-     */
+    /** The time of the latest restorable periodic moment; empty unless this backup process, whose file IDs share a tag, recorded it. */
     public Optional<Instant> latestTimeOfSession(FileId sessionId) {
         return timeline.lastPeriodic()
                 .filter(segment -> segment.file().id().tag().equals(sessionId.tag()))
@@ -196,8 +194,8 @@ public final class BackupFolder {
     }
 
     /**
-     * Finds the periodic moment with this time, or else the last restorable one before it. The key count disambiguates if the clock was set
-     * back.
+     * Finds the periodic moment with this time and key count, or else the last restorable one up to that time. The key count tells two
+     * moments with the same time apart, which occur if the clock was set back.
      */
     public Optional<RecordedMoment> momentOrEarlier(Instant time, long keys) throws IOException {
         for (Segment segment : timeline.periodicSegments()) {
@@ -253,10 +251,9 @@ public final class BackupFolder {
         List<BackupRun> periodRuns = List.of();
         for (Segment segment : timeline.periodicSegments()) {
             // A segment extends the period if no gap precedes it, and it shares a run with the period's first segment.
-            // Sizes are filled in at the end.
             boolean continuesPeriod = segment.gapReason() == null && !Collections.disjoint(segment.runs(), periodRuns);
             RecordedMoment first = continuesPeriod ? periods.removeLast().first : segment.first();
-            periods.add(new Period(first, segment.last(), 0));
+            periods.add(new Period(first, segment.last(), /* bytes= */ 0)); // computed below
             periodRuns = continuesPeriod ? periodRuns : segment.runs();
         }
         return periods.stream()
@@ -264,10 +261,7 @@ public final class BackupFolder {
                 .toList();
     }
 
-    /**
-     * The gaps between periodic moments, oldest first. If writes have stopped arriving, the last gap ends at a moment that is not
-     * restorable.
-     */
+    /** The gaps between restorable periodic moments, oldest first, and a last gap if the writes of recent moments have stopped arriving. */
     public List<Gap> gaps() {
         List<Gap> gaps = new ArrayList<>();
         List<Segment> segments = timeline.periodicSegments();
@@ -278,9 +272,10 @@ public final class BackupFolder {
             }
         }
         Instant lastTaken = lastMomentTime();
-        latestTime()
-                .filter(latest -> lastTaken.isAfter(latest.plus(MomentLimits.MAX_WRITE_DELAY)))
-                .ifPresent(latest -> gaps.add(new Gap(latest, lastTaken, Timeline.MISSING_WRITES_REASON)));
+        Instant latest = latestTime().orElse(null);
+        if (latest != null && lastTaken.isAfter(latest.plus(MomentLimits.MAX_WRITE_DELAY))) {
+            gaps.add(new Gap(latest, lastTaken, Timeline.MISSING_WRITES_REASON));
+        }
         return gaps;
     }
 
@@ -367,10 +362,10 @@ public final class BackupFolder {
                 try {
                     List<ServerFiles.Part> parts =
                             run.hasUsableSnapshot() ? run.filesUpTo(run.intactEndOffset(), onDamage) : List.of();
-                    runFiles.add(new ServerFiles(run.folder(), parts, null));
+                    runFiles.add(new ServerFiles(run.folder(), parts, /* slots= */ null));
                     Optional.ofNullable(run.manifestProblem()).ifPresent(warnings);
                 } catch (NoSuchFileException e) {
-                    // as above
+                    // a running backup has just deleted the run
                 }
             }
         } catch (IOException e) {
@@ -406,9 +401,7 @@ public final class BackupFolder {
         return timeline;
     }
 
-    /**
-     * Computes which moments are restorable under a different rule for whether a run contains a position, such as one that ignores damage.
-     */
+    /** Computes the timeline with another rule for whether a run contains a position, such as one that ignores damage. */
     Timeline timeline(BiPredicate<BackupRun, Position> runContains, List<MomentFile> periodicFiles) throws IOException {
         return new Timeline(metadata.runs, runContains, periodicFiles, metadata.namedMomentFiles);
     }

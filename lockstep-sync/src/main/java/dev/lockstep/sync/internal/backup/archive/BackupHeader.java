@@ -16,6 +16,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * The header file of a backup folder: the format version, the source, and the files that must exist. Immutable.
  *
+ * <p>Its lines are {@code lockstep-backup VERSION}, {@code deployment URI}, {@code identity TEXT}, {@code keep MILLIS} (the retention), one
+ * {@code has PATH SIZE FIRST_MILLIS LAST_MILLIS} per required file, and a checksum, which format 1 lacks.
+ *
  * @param deployment the source's URI for display, without secrets
  * @param identity lets a later backup process recognise the source
  * @param retention how long restore points are kept; null if not recorded
@@ -31,7 +34,7 @@ record BackupHeader(
     static final String FILE_NAME = "lockstep-backup";
     private static final int FORMAT_VERSION = 2;
 
-    /** A closed file of restore points with their time range, or a snapshot's index file with the snapshot's time. */
+    /** A closed moment file with the time range of its moments, or a run's index, with size 0 and the snapshot's time as both bounds. */
     record RequiredFile(long sizeBytes, Instant first, Instant last) {}
 
     /** @throws OperatorNeededException if it is of a later format */
@@ -59,7 +62,6 @@ record BackupHeader(
         Map<String, RequiredFile> requiredFiles = new TreeMap<>();
         for (String line : lines) {
             if (line.startsWith("has ")) {
-                // has PATH SIZE FIRST_MILLIS LAST_MILLIS
                 String[] fields = ChecksummedText.splitFields(line, 5);
                 if (!fields[1].matches("\\w[\\w.@-]{0,127}(/\\w[\\w.@-]{0,127}){1,2}")) {
                     throw new IllegalArgumentException("an entry does not refer to a backup file");
@@ -78,7 +80,7 @@ record BackupHeader(
                 valueAfterPrefix(lines, "identity "),
                 retention.isEmpty() ? null : Duration.ofMillis(ChecksummedText.parseNumber(retention)),
                 requiredFiles,
-                null);
+                /* damage= */ null);
     }
 
     private static String valueAfterPrefix(List<String> lines, String prefix) {

@@ -18,8 +18,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Reads a backup folder's metadata, and checks it against the header's list of required files. The metadata consists of the header, the
- * moment files (recorded restore points), and the index of each run. Of data files, only the last bytes are read.
+ * Reads a backup folder's metadata: the header, the moment files and the index of each run. It then checks that the files which the header
+ * requires exist. Of data files, only the last bytes are read. The constructor does all this, and leaves the results in fields.
  */
 final class BackupMetadataReader {
 
@@ -35,9 +35,8 @@ final class BackupMetadataReader {
     final List<BackupRun> runs = new ArrayList<>();
     /** The run folders that have no readable index. */
     final List<UnindexedRun> unindexedRuns = new ArrayList<>();
-    /** The files of the moments that are recorded every second. */
+
     final List<MomentFile> periodicMomentFiles = new ArrayList<>();
-    /** The files of the moments that were requested by the user, or saved before a key loss. */
     final List<MomentFile> namedMomentFiles = new ArrayList<>();
     /** The files that are missing or cannot be read to their end. A run with a readable index reports its own damage. */
     final List<DamagedPath> damage = new ArrayList<>();
@@ -57,17 +56,14 @@ final class BackupMetadataReader {
     private final Path folder;
     private final Map<Path, MomentFile> cachedMomentFiles;
 
-    /**
-     * @param cachedMomentFiles files of moments that need not be read again if their sizes are the same
-     * @param damagedFiles files of data that are known to be damaged
-     */
+    /** @param cachedMomentFiles moment files that need not be read again if their sizes are unchanged */
     BackupMetadataReader(Path folder, Map<Path, MomentFile> cachedMomentFiles, Set<Path> damagedFiles)
             throws IOException {
         this.folder = folder;
         this.cachedMomentFiles = cachedMomentFiles;
         this.damagedFiles = damagedFiles;
-        // The header lists only files that already exist, and moments are stored before their writes. Reading in this
-        // order therefore reports no false damage.
+        // A backup may be running. Read the header first, so that each file that it lists has been created. Read the
+        // runs last, since they get the writes of a moment only after that moment is stored.
         this.header = BackupHeader.read(folder);
         Path periodicFolder = folder.resolve(MomentFile.PERIODIC_FOLDER);
         for (Map.Entry<FileId, Path> file : listAndTrackIds(periodicFolder, "").entrySet()) {
@@ -141,12 +137,12 @@ final class BackupMetadataReader {
     }
 
     /**
-     * Reads a run's index files, which list its data files, newest first. Each backup process that wrote to the run may have left an index.
-     * An index is skipped if a newer index lists all of its closed files.
+     * Reads a run's indexes, of which each backup process that wrote to it may have left one. Each index becomes a {@link BackupRun},
+     * unless a newer index lists all of its closed files.
      */
     private void readRun(int shard, FileId id, Path run) throws IOException {
         List<Path> indexPaths = RunIndex.listIndexFiles(run);
-        listAndTrackIds(run, RunIndex.PREFIX);
+        listAndTrackIds(run, RunIndex.PREFIX); // only to raise maxFileNumber
         List<BackupRun> parsedRuns = new ArrayList<>();
         List<DamagedPath> indexDamage = new ArrayList<>();
         for (Path path : indexPaths.reversed()) {
@@ -174,10 +170,7 @@ final class BackupMetadataReader {
         }
     }
 
-    /**
-     * Records damage for each file that the header requires and that is missing or too short, unless the folder was merely copied while the
-     * backup ran.
-     */
+    /** Records damage for each required file that is missing or too short, unless the folder was merely copied while the backup ran. */
     private void checkRequiredFiles() throws IOException {
         Map<Path, Long> sizes = new HashMap<>();
         Stream.concat(periodicMomentFiles.stream(), namedMomentFiles.stream())
@@ -191,7 +184,8 @@ final class BackupMetadataReader {
             Long size = sizes.get(path);
             // An index may have been replaced by a newer one. A moment file may be longer than listed, as when an
             // editor has changed its line endings; each line has its own checksum.
-            if (isIndex ? hasSameOrNewerIndex(path) : size != null && size >= required.sizeBytes()) {
+            boolean isPresent = isIndex ? hasSameOrNewerIndex(path) : size != null && size >= required.sizeBytes();
+            if (isPresent) {
                 continue;
             }
             // Judged by modification time: the copy was made before the backup created or completed this file.
@@ -208,7 +202,7 @@ final class BackupMetadataReader {
             }
         }
         if (!damageByName.isEmpty()) {
-            // A running backup may have deleted them since.
+            // A running backup may have unlisted and deleted these files since the header was read.
             BackupHeader current = BackupHeader.read(folder);
             damageByName.keySet().retainAll(current.requiredFiles().keySet());
         }

@@ -35,7 +35,7 @@ public final class BackupRun {
     private final boolean isNewest;
     /**
      * The files listed in the index: number 0 is the snapshot, and the others are increments. If the folder was copied while the backup
-     * ran, the list may end earlier, with a file that was still open.
+     * ran, the list ends at the first increment that is incomplete in the copy, and treats that increment as open.
      */
     private final List<RunFile> files = new ArrayList<>();
 
@@ -58,8 +58,7 @@ public final class BackupRun {
         this.id = id;
         this.index = index;
         this.isNewest = isNewest;
-        // Find the first damaged file. A file that is short only because it was copied while being written counts as
-        // open, and ends the run.
+        // Collect the files, and find the first damaged one: it is missing, has the wrong size, or is in damagedFiles.
         Message firstDamage = null;
         RunFile damaged = null;
         for (RunFile file : index.files()) {
@@ -88,7 +87,7 @@ public final class BackupRun {
         }
     }
 
-    /** The last valid marker of a damaged increment, or else the end of the previous file. */
+    /** The last valid marker of a damaged increment, or else the end of the previous file. A merely truncated file needs no checksums. */
     private EndMarker endOfIntactPart(RunFile file, boolean verifyChecksums) throws IOException {
         EndMarker last = null;
         if (file.hasMarkers() && Files.exists(file.actualPath())) {
@@ -105,8 +104,7 @@ public final class BackupRun {
     }
 
     /**
-     * Whether this increment is short or missing only because someone copied the backup folder before the increment was finished. Judged by
-     * modification times.
+     * Whether modification times show that this increment is short or missing only because the folder was copied before it was finished.
      */
     private boolean wasCopiedWhileRunning(RunFile file) throws IOException {
         return file.hasMarkers()
@@ -138,12 +136,12 @@ public final class BackupRun {
             marker = EndMarker.findLast(openFile.uncompressedPath());
         } else if (indexed != null && indexed.bytes() <= size) {
             marker = indexed;
-        } else if (size > 0) {
+        } else if (size > 0) { // format 1, and the index does not match the file: find the last complete command
             marker = IncrementScanner.lastVerifiedMarker(openFile, size);
         }
         EndMarker previous = endBefore(openFile);
         int database = openFile.hasMarkers() ? previous.database() : EndMarker.UNKNOWN_DATABASE;
-        return marker != null ? marker : new EndMarker(previous.offset(), database, previous.time(), 0);
+        return marker != null ? marker : new EndMarker(previous.offset(), database, previous.time(), /* bytes= */ 0);
     }
 
     public Path folder() {
@@ -213,7 +211,7 @@ public final class BackupRun {
 
     /** Whether a writer can append to this run: no data is missing, and the run ends under one of these replication IDs. */
     public boolean canResume(Set<String> replicationIds) {
-        // To resume, the writer must know which database the stream has selected.
+        // The writer must know which database the stream has selected at the end. In format 1, only the index has that.
         boolean knowsDatabase = end.database() >= 0 && (index.openIncrementEnd() != null || !index.isFormat1());
         return isNewest
                 && damage == null
@@ -267,7 +265,7 @@ public final class BackupRun {
                 Optional.ofNullable(scan.damage()).ifPresent(text -> onDamage.accept(file.uncompressedPath(), text));
                 length = scan.intactBytes();
             }
-            // Markers carry checksums of the file's prefix, so damage after the offset does no harm.
+            // For a prefix of the file, rely on the markers instead of the SHA-256, so that later damage does no harm.
             boolean needsSha256 = file.isClosed() && (length == ServerFiles.Part.WHOLE || !file.hasMarkers());
             parts.add(new ServerFiles.Part(file.uncompressedPath(), length, needsSha256 ? file.sha256() : null));
         }

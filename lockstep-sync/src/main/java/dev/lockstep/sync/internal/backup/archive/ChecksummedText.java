@@ -10,8 +10,8 @@ import java.util.List;
 import java.util.zip.CRC32C;
 
 /**
- * Reads and writes a backup's metadata files: lines of space-separated fields, with a CRC-32C of the whole file, or of each line in files
- * that are appended to.
+ * Reads and writes a backup's metadata files, which are lines of space-separated fields. A file that is replaced as a whole ends with a
+ * line {@code crc32c HEX}. In a file that is appended to, each line ends with its own CRC-32C instead.
  */
 final class ChecksummedText {
     /** No backup writes a larger file. */
@@ -54,11 +54,7 @@ final class ChecksummedText {
         PrivateFiles.replaceAtomically(file, text + CHECKSUM_PREFIX + checksum(text) + "\n");
     }
 
-    /**
-     * Reads what {@link #write} has written.
-     *
-     * @throws IllegalArgumentException if the file is damaged
-     */
+    /** Reads what {@link #write} has written. Throws {@link IllegalArgumentException} if the file is damaged. */
     static List<String> read(Path file) throws IOException {
         return verifyLines(readLines(file));
     }
@@ -79,9 +75,7 @@ final class ChecksummedText {
     }
 
     /**
-     * Verifies the checksum line added by {@link #write}, and returns the other lines.
-     *
-     * @throws IllegalArgumentException if the checksum is missing or wrong
+     * Returns the lines without the checksum line of {@link #write}. Throws {@link IllegalArgumentException} if that is missing or wrong.
      */
     static List<String> verifyLines(List<String> lines) {
         List<String> text = lines.subList(0, Math.max(0, lines.size() - 1));
@@ -93,9 +87,7 @@ final class ChecksummedText {
     }
 
     /**
-     * Splits a line into {@code count} fields, the last of which takes the rest of the line.
-     *
-     * @throws IllegalArgumentException if there are fewer
+     * Splits a line into {@code count} fields, of which the last takes the rest. Throws {@link IllegalArgumentException} if it has fewer.
      */
     static String[] splitFields(String line, int count) {
         String[] fields = line.split(" ", count);

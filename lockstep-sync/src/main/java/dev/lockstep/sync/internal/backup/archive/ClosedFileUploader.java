@@ -21,12 +21,13 @@ import java.util.Set;
 import java.util.zip.Deflater;
 import java.util.zip.GZIPOutputStream;
 
-/** Compresses the files that a backup has finished writing, and runs the user's upload command once for each. Confined to one thread. */
+/**
+ * Compresses the files that a backup has finished writing, and runs the user's upload command once for each. Confined to one thread.
+ *
+ * <p>Files are uploaded before the metadata that refers to them: first the data files, then the indexes, then the moment files, and the
+ * header last. A log in the folder lists the uploaded files, so that a restart neither repeats nor skips an upload.
+ */
 public final class ClosedFileUploader {
-    /* A log in the folder lists the uploaded files, so a restart neither repeats nor skips an upload. Files are uploaded before the
-     * metadata that refers to them: first the data files of each run, then the runs' indexes, then the moment files (the recorded restore
-     * points), and the header last. */
-
     private static final String UPLOAD_LOG_FILE = ".handed";
     private static final Duration COMMAND_TIMEOUT = Duration.ofHours(6);
 
@@ -40,7 +41,7 @@ public final class ClosedFileUploader {
     private final List<String> command;
     private final Clock clock;
     private final SlowUploadListener slowUploadListener;
-    /** The lines of the upload log, each a relative path and a version of that file. */
+    /** The lines of the upload log: a relative path, and a version of that file (its size and time, or a checksum of the run's index). */
     private final Set<String> uploadedEntries = new HashSet<>();
     /** The entries of the files seen in the current pass. All others are pruned from the log. */
     private final Set<String> currentEntries = new HashSet<>();
@@ -70,8 +71,8 @@ public final class ClosedFileUploader {
         boolean isSameCommand = previous != null && previous.commandChecksum().equals(commandChecksum);
         this.status = previous != null && isSameCommand
                 ? previous.withMaxLag(maxLag)
-                : new UploadStatus(commandChecksum, maxLag, clock.instant(), null, null, "");
-        // A different command may upload to a new, empty destination.
+                : UploadStatus.initial(commandChecksum, maxLag, clock.instant());
+        // After a change of the command, ignore the log: the new command may upload to an empty destination.
         if ((previous == null || isSameCommand) && Files.exists(folder.resolve(UPLOAD_LOG_FILE))) {
             uploadedEntries.addAll(Files.readAllLines(folder.resolve(UPLOAD_LOG_FILE), StandardCharsets.ISO_8859_1));
         }
@@ -82,9 +83,7 @@ public final class ClosedFileUploader {
     }
 
     /**
-     * Processes the files that were closed since the last call.
-     *
-     * @param firstOpenId moment files with this or a later ID may still grow
+     * Processes the files that were closed since the last call. Moment files from {@code firstOpenId} on may still grow, and are left out.
      */
     public void compressAndUpload(BackupFolder backup, FileId firstOpenId) throws IOException, InterruptedException {
         List<RunFile> dataFiles = backup.runs().stream()
@@ -127,6 +126,7 @@ public final class ClosedFileUploader {
             }
             throw e;
         }
+        // Record how far the uploaded files alone can restore, and drop the log entries of deleted files.
         Timeline uploaded = backup.timeline(BackupRun::containsInClosedFiles, closedMomentFiles);
         updateStatus(status.withSuccess(
                 uploaded.latest().map(Timeline.Segment::lastTime).orElse(null)));
@@ -135,7 +135,7 @@ public final class ClosedFileUploader {
         }
     }
 
-    /** The time up to which no file still waits for its upload. */
+    /** The time up to which no file still waits for its upload; {@link Instant#MAX} if uploads are disabled. */
     public Instant uploadedUntil() {
         return command.isEmpty() ? Instant.MAX : Objects.requireNonNullElse(status.restorableUntil(), Instant.EPOCH);
     }
@@ -148,8 +148,8 @@ public final class ClosedFileUploader {
     }
 
     /**
-     * Uploads a run's index (its list of data files) and AOF manifest. The live index may meanwhile list files that are not uploaded yet,
-     * so a temporary copy of this version is normally uploaded instead, under a different name.
+     * Uploads a run's index and AOF manifest. By now, the index on disk may list files that are not uploaded yet. So the version that this
+     * pass has read is written to a temporary copy with another name, which is uploaded instead. Format 1 has no other name.
      */
     private void uploadIndex(RunIndex index) throws IOException, InterruptedException {
         Path copy = index.uploadPath();

@@ -50,10 +50,10 @@ record EndMarker(long offset, int database, Instant time, long bytes) {
                 ChecksummedText.parseNumber(fields[0]),
                 (int) ChecksummedText.parseNumber(fields[1], Integer.MAX_VALUE),
                 ChecksummedText.parseTime(fields[2]),
-                position + line.length() + 2);
+                position + line.length() + "\r\n".length());
     }
 
-    /** Searches a file backwards for its last marker; null if it has none. */
+    /** Searches a file backwards for its last marker, in growing chunks that overlap by one line. Returns null if it has none. */
     static @Nullable EndMarker findLast(Path increment) throws IOException {
         try (DataFile file = DataFile.open(increment)) {
             int chunkBytes = MAX_LINE_BYTES;

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Scans an increment of a backup for the file position of a replication offset, so that a restore knows where to stop reading. On the way
- * it verifies the checksum of each {@link EndMarker}.
+ * it verifies the checksum of each {@link EndMarker}, and notes the first flush, of which a salvage warns.
  */
 final class IncrementScanner {
     /* A unit is a command or a transaction, with any SELECT before it. It advances the offset by its length. Where the file differs from
@@ -43,12 +43,7 @@ final class IncrementScanner {
             @Nullable String damage,
             @Nullable Flush flush) {}
 
-    /**
-     * A FLUSHALL or FLUSHDB.
-     *
-     * @param position its position in the file
-     * @param precedingMarker null if the file has no marker before it
-     */
+    /** A FLUSHALL or FLUSHDB at a position in the file. {@code precedingMarker} is null if the file has no marker before it. */
     record Flush(String command, long position, @Nullable EndMarker precedingMarker) {}
 
     private final RunFile file;
@@ -61,7 +56,7 @@ final class IncrementScanner {
         this.file = file;
     }
 
-    /** Scans so many bytes, up to any damage; null if no marker is verified. */
+    /** The last marker in the first {@code lengthBytes} that precedes any damage; null if there is none. */
     static @Nullable EndMarker lastVerifiedMarker(RunFile file, long lengthBytes) throws IOException {
         return scanTo(file, lengthBytes, Long.MAX_VALUE).lastMarker();
     }
@@ -75,7 +70,7 @@ final class IncrementScanner {
     static Result scanTo(RunFile file, long lengthBytes, long offset, Instant until) throws IOException {
         IncrementScanner scan = new IncrementScanner(file);
         try (InputStream in = DataFile.openStream(file.uncompressedPath())) {
-            scan.find(new CheckedInputStream(in, new CRC32C()), lengthBytes, offset, until);
+            scan.readTo(new CheckedInputStream(in, new CRC32C()), lengthBytes, offset, until);
             return scan.result(/* damage= */ null);
         } catch (IllegalArgumentException | EOFException | ZipException e) {
             String reason = e instanceof EOFException ? "unexpected end of file inside a command" : e.getMessage();
@@ -89,7 +84,7 @@ final class IncrementScanner {
     }
 
     /** Reads up to the first marker at or after {@code targetOffset}. A unit counts as intact only once a later marker has verified it. */
-    private void find(CheckedInputStream in, long lengthBytes, long targetOffset, Instant until) throws IOException {
+    private void readTo(CheckedInputStream in, long lengthBytes, long targetOffset, Instant until) throws IOException {
         // The file position after the last unit that ends at or before targetOffset.
         long lastUnitEndPosition = 0;
         long offset = file.startOffset();
@@ -137,7 +132,8 @@ final class IncrementScanner {
                 }
             }
         }
-        if (file.hasMarkers() && (lastMarker == null ? 0 : lastMarker.bytes()) != lengthBytes) {
+        boolean endsWithMarker = (lastMarker == null ? 0 : lastMarker.bytes()) == lengthBytes;
+        if (file.hasMarkers() && !endsWithMarker) {
             throw new IllegalArgumentException("a checksum is missing");
         }
     }

@@ -17,14 +17,14 @@ import java.util.List;
 import java.util.OptionalLong;
 import java.util.Set;
 
-/** The names of some keys that a backup has at one moment, by which its data can be recognized in a later snapshot. */
+/** The names of some keys that surely exist at one moment of a backup. If a later snapshot lacks them, it has another server's data. */
 final class KeySample {
 
     private static final int MAX_KEYS = 1_000;
     /** Keys with longer names are not sampled, so that a sample needs little heap. */
     private static final int MAX_NAME_BYTES = 16 << 10;
 
-    /** These leave their key in existence. Any other write may have removed it. */
+    /** After these commands their key surely exists. Any other write may have removed it, and so takes it out of the sample. */
     private static final Set<String> CREATING_COMMANDS = Set.of(
             "SET", "MSET", "INCR", "INCRBY", "HSET", "HMSET", "HINCRBY", "SADD", "ZADD", "LPUSH", "RPUSH", "XADD");
 
@@ -35,7 +35,7 @@ final class KeySample {
         this.livesUntilMillis = livesUntil.toEpochMilli();
     }
 
-    /** Samples the keys of a segment's last moment that do not expire before a later time. */
+    /** Samples the keys of a segment's last moment, by replaying its runs. Keys that expire by {@code livesUntil} are left out. */
     static KeySample of(Timeline.Segment segment, Instant livesUntil) throws IOException, InterruptedException {
         KeySample sample = new KeySample(livesUntil);
         for (int shard = 0; shard < segment.runs().size(); shard++) {
@@ -104,17 +104,17 @@ final class KeySample {
             keys.removeIf(key -> key.database() == database);
         } else if (command != null) {
             OptionalLong expiry = CommandExpiry.expireAtMillis(command, args);
-            boolean lives = expiry.isPresent()
+            boolean survives = expiry.isPresent()
                     ? expiry.getAsLong() > livesUntilMillis
                     : CREATING_COMMANDS.contains(args.name());
             for (int index : command.keyPositions().indexesOrEmpty(args)) {
-                update(new DatabaseKey(database, args.view(index)), lives);
+                update(new DatabaseKey(database, args.view(index)), survives);
             }
         }
     }
 
-    private void update(DatabaseKey key, boolean lives) {
-        if (!lives) {
+    private void update(DatabaseKey key, boolean survives) {
+        if (!survives) {
             keys.remove(key);
         } else if (keys.size() < MAX_KEYS && key.name().remaining() <= MAX_NAME_BYTES && !key.isMetadataKey()) {
             keys.add(DatabaseKey.of(key.database(), key.bytes()));

@@ -9,12 +9,14 @@ import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
-/** Finds the evidence that the latest moment of a backup lacks keys that its source has lost. Pure functions. */
+/** Finds out whether a backup's source has lost keys before the latest moment, so that a restore does not choose that moment unawares. */
 public final class KnownLosses {
 
     private KnownLosses() {}
 
-    /** Describes the largest loss that the user has not released, and how to restore the moment before it. */
+    /**
+     * Describes the largest open loss that has a named moment, or else a loss that only the key counts show, and how to restore the keys.
+     */
     public static Optional<String> describe(BackupFolder backup) {
         Timeline timeline = backup.timeline();
         return timeline.latest()
@@ -35,13 +37,15 @@ public final class KnownLosses {
 
     private static boolean isOpenLoss(Segment segment, RecordedMoment latest) {
         RecordedIncident incident = segment.file().incident();
-        // New keys may make up for a sudden loss. But a slow decline that has reversed is most likely the daily cycle.
+        // A sudden loss (LAST) stays open even if new keys have made up for it. A slow decline is open only while the
+        // count is still low, since one that has reversed was most likely the daily rise and fall of the count.
         return incident != null
                 && !isSettled(segment.file())
                 && segment.last().keyCount() != 0
                 && (incident.candidate() == LossCandidate.LAST || hasFarMoreKeys(segment.last(), latest));
     }
 
+    /** Whether the incident needs no attention: a restore only deleted its temporary keys, or the user has released the moment. */
     private static boolean isSettled(MomentFile file) {
         return file.name().startsWith(RecordedIncident.BEFORE_CLEAN_UP_PREFIX) || Retention.isReleased(file);
     }
@@ -56,6 +60,7 @@ public final class KnownLosses {
                 .orElse(Instant.MIN);
         Predicate<RecordedMoment> precedesLoss =
                 moment -> moment.time().isAfter(settledUntil) && hasFarMoreKeys(moment, latest);
+        // Find the last such moment.
         return timeline.periodicSegments().stream()
                 .filter(segment -> precedesLoss.test(segment.first()) || precedesLoss.test(segment.last()))
                 .reduce((earlier, later) -> later)

@@ -15,14 +15,20 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A backup's text file of consecutive moments with the same replication IDs. Immutable.
+ * A text file of consecutive moments with the same replication IDs, summarized by its first and last moment. Immutable.
  *
- * <p>Header lines {@code shard REPLICATION_ID SLOTS} are followed by one line per moment: {@code EPOCH_MILLIS OFFSET:KEYS ...}.
+ * <p>Each line ends with its checksum, except in format 1. The lines are, in this order:
+ *
+ * <pre>
+ * gap REASON                                  only if moments are missing before this file
+ * before EPOCH_MILLIS most|some DESCRIPTION   only if this is a named moment before an incident
+ * candidate KIND                              optional after "before": how the moment relates to the start of the loss
+ * shard REPLICATION_ID SLOTS                  the header, with one line per shard. It recurs between moments when slots have moved
+ * EPOCH_MILLIS OFFSET:KEYS ...                one line per moment, with one pair per shard. ":KEYS" is omitted if unknown
+ * </pre>
  *
  * @param name the name of a named moment; empty for the periodic moments recorded every second
- * @param gapReason why moments are missing before the first one; null if none are
- * @param incident the key loss that this named moment precedes; otherwise null
- * @param last the last moment when the file was read. Its slots may be those of the first; {@link #readAll} returns the correct ones
+ * @param last the last moment when the file was read. It may have the slots of the first header; {@link #readAll} gives the correct ones
  * @param sizeBytes the length of the complete lines. An unterminated last line is being written, or was truncated by a crash
  * @param damage describes a damaged line near the end, before which reading stopped; null if there is none
  */
@@ -48,12 +54,13 @@ record MomentFile(
     static final String GAP_PREFIX = "gap ";
 
     private static final int INITIAL_READ_BYTES = 4 << 10;
+    private static final long TAIL_BYTES_PER_SHARD = 100;
 
     /** The moments of a file up to its first damaged line. {@code damage} describes that line, and is null if the file is intact. */
     record Content(List<RecordedMoment> moments, @Nullable String damage) {}
 
     /**
-     * Reads only the first and the last moment of a file, unless its last line is damaged or is not a moment.
+     * Reads only the head and the tail of a file, which is fast. Reads all lines only if the last one is damaged or is not a moment.
      *
      * @return null if the file has no moment and is of the older backup format 1
      * @throws IllegalArgumentException if the file is damaged before the end of its first moment
@@ -61,38 +68,25 @@ record MomentFile(
     static @Nullable MomentFile read(Path path, FileId id, String name) throws IOException {
         long sizeBytes = Files.size(path);
         ChecksummedText.checkFileSize(sizeBytes);
-        LineParser parser = parseFirstMoment(path, id, sizeBytes);
-        if (parser.moments.isEmpty()) {
+        LineParser head = parseFirstMoment(path, id, sizeBytes);
+        if (head.moments.isEmpty()) {
             if (id.isFormat1()) {
                 return null;
             }
             // A writer creates the file with its first moment.
             throw new IllegalArgumentException("the file contains no restore point");
         }
-        RecordedMoment first = parser.moments.getFirst();
-        // Parse the last moment from the file's tail, allowing 100 bytes per shard. The tail's first line may be
-        // partial, and is skipped.
-        long from = Math.max(
-                0, sizeBytes - INITIAL_READ_BYTES - 100L * first.shards().size());
-        String tail = readLatin1(path, from, sizeBytes);
-        long completeBytes = from + tail.lastIndexOf('\n') + 1;
-        try {
-            String line = completeLines(tail)
-                    .skip(1)
-                    .reduce((earlier, later) -> later)
-                    .orElse("");
-            if (LineParser.isMoment(line)) {
-                parser.parseLine(line);
-                return new MomentFile(
-                        path, id, name, parser.gapReason, parser.incident, first, parser.last(), completeBytes, null);
-            }
-        } catch (IllegalArgumentException e) {
-            // reading all lines, below, finds where the damage begins
-        }
-        Content content = readContent(path, id, sizeBytes, 1);
-        RecordedMoment last = content.moments.isEmpty() ? first : content.moments.getLast();
-        return new MomentFile(
-                path, id, name, parser.gapReason, parser.incident, first, last, completeBytes, content.damage);
+        RecordedMoment first = head.moments.getFirst();
+        long tailBytes =
+                INITIAL_READ_BYTES + TAIL_BYTES_PER_SHARD * first.shards().size();
+        long tailStart = Math.max(0, sizeBytes - tailBytes);
+        String tail = readLatin1(path, tailStart, sizeBytes);
+        long completeBytes = tailStart + tail.lastIndexOf('\n') + 1;
+        Content found = head.tryAddLastMoment(tail)
+                ? new Content(head.moments, /* damage= */ null)
+                : readContent(path, id, sizeBytes, /* stride= */ 1);
+        RecordedMoment last = found.moments.isEmpty() ? first : found.moments.getLast();
+        return new MomentFile(path, id, name, head.gapReason, head.incident, first, last, completeBytes, found.damage);
     }
 
     /** Parses ever longer prefixes of the file, until one contains a moment or is the whole file. */
@@ -112,7 +106,7 @@ record MomentFile(
 
     /** Reads all lines up to {@link #last}. */
     Content readAll() throws IOException {
-        return readContent(path, id, sizeBytes, 1);
+        return readContent(path, id, sizeBytes, /* stride= */ 1);
     }
 
     /** As {@link #readAll}, but parses only every {@code stride}th moment, and the last. */
@@ -123,15 +117,15 @@ record MomentFile(
     private static Content readContent(Path path, FileId id, long sizeBytes, int stride) throws IOException {
         LineParser parser = new LineParser(path, id);
         try {
-            int sinceHeader = 0;
+            int momentsSinceHeader = 0;
             Iterator<String> lines =
                     completeLines(readLatin1(path, 0, sizeBytes)).iterator();
             while (lines.hasNext()) {
                 String line = lines.next();
                 if (!LineParser.isMoment(line)) {
-                    sinceHeader = 0;
+                    momentsSinceHeader = 0;
                     parser.parseLine(line);
-                } else if (sinceHeader++ % stride == 0 || !lines.hasNext()) {
+                } else if (momentsSinceHeader++ % stride == 0 || !lines.hasNext()) {
                     parser.parseLine(line);
                 }
             }
@@ -152,6 +146,7 @@ record MomentFile(
         }
     }
 
+    /** Decodes the result of {@link #readLatin1} as UTF-8, without an unterminated last line or a byte order mark. */
     private static Stream<String> completeLines(String bytes) {
         byte[] lines = bytes.substring(0, bytes.lastIndexOf('\n') + 1).getBytes(StandardCharsets.ISO_8859_1);
         return new String(lines, StandardCharsets.UTF_8)
@@ -182,13 +177,27 @@ record MomentFile(
             return moments.getLast();
         }
 
+        /** Parses the last complete line of the file's tail. Returns false if that line is damaged or is not a moment. */
+        boolean tryAddLastMoment(String tail) {
+            List<String> lines = completeLines(tail).skip(1).toList(); // the first line may be partial
+            if (lines.isEmpty() || !isMoment(lines.getLast())) {
+                return false;
+            }
+            try {
+                parseLine(lines.getLast());
+                return true;
+            } catch (IllegalArgumentException e) {
+                return false;
+            }
+        }
+
         void parseLine(String rawLine) {
             String line = haveChecksums ? ChecksummedText.verifyAndStripChecksum(rawLine) : rawLine;
             if (isMoment(line)) {
                 moments.add(parseMoment(line.split(" ", -1)));
                 isAfterMoment = true;
             } else if (line.startsWith("shard ")) {
-                if (isAfterMoment) {
+                if (isAfterMoment) { // a new header begins
                     shards.clear();
                     isAfterMoment = false;
                 }

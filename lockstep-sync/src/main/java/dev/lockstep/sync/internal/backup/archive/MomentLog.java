@@ -14,8 +14,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Appends a backup's moments to its moment files. A new file starts after a gap, at a change of replication IDs, and at a size limit.
- * Thread-safe.
+ * Appends a backup's periodic moments to the current moment file. A new file starts after a gap, at a change of replication IDs, and at a
+ * size limit. Thread-safe. The static methods concern named moments, each of which has a file of its own.
  */
 public final class MomentLog {
     /** The name prefix of the moments that {@code --moment-every} records, which are consistent across all shards. */
@@ -98,8 +98,8 @@ public final class MomentLog {
         Path closing = currentFile;
         if (closing != null) {
             currentFile = null;
-            // Advance past the closed file's ID. An ID's number normally jumps to the given time, so passing EPOCH
-            // increases it by exactly one.
+            // Make the file count as closed. An ID advances to the given time, and at least by one, so EPOCH adds just
+            // one.
             firstOpenId = firstOpenId.next(Instant.EPOCH);
             Disk.forceFile(closing);
         }

@@ -61,10 +61,7 @@ public final class MomentSelector {
         this.allowsSalvage = allowsSalvage;
     }
 
-    /**
-     * Runs one of the selection methods. With salvage, it verifies the checksums of the chosen files, and selects again without those that
-     * fail.
-     */
+    /** Runs a selection method. With salvage, it verifies the checksums of the chosen files, and selects again without those that fail. */
     public RestorePoint select(Function<MomentSelector, RestorePoint> choice) {
         RestorePoint point = choice.apply(this);
         if (!allowsSalvage) {
@@ -77,7 +74,7 @@ public final class MomentSelector {
                 .toList();
         return damagedFiles.isEmpty()
                 ? point
-                : new MomentSelector(backup.withDamaged(damagedFiles), true).select(choice);
+                : new MomentSelector(backup.withDamaged(damagedFiles), /* allowsSalvage= */ true).select(choice);
     }
 
     /** The latest moment. It is refused if damage may hide a later one, or if it is known to lack data. */
@@ -108,8 +105,8 @@ public final class MomentSelector {
             Segment lastSegment = timeline.latest()
                     .orElseThrow(() -> missingMoment(
                             backup.damage().isEmpty() ? "has no restore point yet" : "has no complete restore point",
-                            null,
-                            List.of()));
+                            /* time= */ null,
+                            /* nearbyTimes= */ List.of()));
             Instant time = lastSegment.lastTime();
             if (mayDamageHideLaterMoment(lastSegment)) {
                 throw new MomentMissingException(errorPrefix("is damaged, and may have lost its latest restore points")
@@ -209,7 +206,7 @@ public final class MomentSelector {
      */
     public RestorePoint at(Instant time, int occurrence) {
         return searchOrSalvage(time, () -> {
-            List<Match> matches = new ArrayList<>();
+            List<Match> periodicMatches = new ArrayList<>(); // several if the time occurs twice
             List<Instant> nearbyTimes = new ArrayList<>();
             for (Segment covering : segmentsAt(time)) {
                 List<RecordedMoment> moments = covering.readMoments();
@@ -221,20 +218,9 @@ public final class MomentSelector {
                 moments.stream()
                         .filter(moment -> !moment.time().isAfter(time))
                         .reduce((earlier, later) -> later)
-                        .ifPresent(moment -> matches.add(new Match(covering, moment)));
+                        .ifPresent(moment -> periodicMatches.add(new Match(covering, moment)));
             }
-            // Unless the time is ambiguous, prefer an exact moment that is at least as close to it.
-            if (matches.size() < 2) {
-                Instant since =
-                        matches.isEmpty() ? time : matches.getFirst().moment.time();
-                timeline.exactSegments()
-                        .filter(segment -> !segment.lastTime().isBefore(since)
-                                && !segment.lastTime().isAfter(time))
-                        .forEach(segment -> {
-                            matches.clear();
-                            matches.add(new Match(segment, segment.last()));
-                        });
-            }
+            List<Match> matches = preferExactMoment(periodicMatches, time);
             if (matches.isEmpty()) {
                 throw missingMoment("has no restore point at " + time + describeGapAt(time), time, nearbyTimes);
             }
@@ -250,6 +236,17 @@ public final class MomentSelector {
             }
             return toRestorePoint(chosen, List.of());
         });
+    }
+
+    /** Returns the last exact moment that is at least as close to the time, if there is one and the time is not ambiguous. */
+    private List<Match> preferExactMoment(List<Match> periodic, Instant time) {
+        Instant since = periodic.isEmpty() ? time : periodic.getFirst().moment.time();
+        Segment exact = timeline.exactSegments()
+                .filter(segment -> !segment.lastTime().isBefore(since)
+                        && !segment.lastTime().isAfter(time))
+                .reduce((earlier, later) -> later)
+                .orElse(null);
+        return exact == null || periodic.size() > 1 ? periodic : List.of(new Match(exact, exact.last()));
     }
 
     /** Whether a damaged line ends the segment's readable moments before the time. */
@@ -280,11 +277,7 @@ public final class MomentSelector {
         return result;
     }
 
-    /**
-     * The moment that has this name.
-     *
-     * @param occurrence as for {@link #at}
-     */
+    /** The moment that has this name. {@code occurrence} is as for {@link #at}. */
     public RestorePoint named(String name, int occurrence) {
         if (name.matches("[^#]+#[1-9]\\d{0,5}")) { // NAME#2 means the second moment with that name
             int separator = name.indexOf('#');
@@ -325,8 +318,8 @@ public final class MomentSelector {
     }
 
     /**
-     * Returns warnings if the chosen moment precedes a key loss whose start is uncertain. The backup then names several candidate moments.
-     * Only a candidate of kind LAST is known to be right before the loss; PEAK is the last peak of the key count.
+     * Warns if the chosen moment precedes a key loss whose start is uncertain, and lists the other candidate moments of that loss. Only a
+     * candidate of kind LAST is known to be right before the loss; PEAK is the last peak of the key count.
      */
     private List<String> alternativeWarnings(Segment chosen) throws IOException {
         RecordedIncident incident = chosen.file().incident();
@@ -385,6 +378,7 @@ public final class MomentSelector {
         return matches.get(Math.max(0, occurrence - 1));
     }
 
+    /** Runs the search. If it finds no moment and salvage is allowed, salvages the writes up to {@code salvageUntil} instead. */
     private RestorePoint searchOrSalvage(Instant salvageUntil, Search search) {
         try {
             try {
@@ -406,7 +400,7 @@ public final class MomentSelector {
             throws IOException, MomentMissingException {
         MomentFile file = match.segment.file();
         Instant time = match.moment.time();
-        MomentFile.Content content = file.readAll();
+        MomentFile.Content content = file.readAll(); // the match may have outdated slots, or follow a damaged line
         RecordedMoment moment = content.moments().stream()
                 .filter(candidate -> candidate.time().equals(time))
                 .findFirst()
@@ -415,8 +409,9 @@ public final class MomentSelector {
         Map<Path, String> damage = new LinkedHashMap<>();
         List<RestorePoint.Shard> shards = new ArrayList<>();
         BitSet uncoveredSlots = SlotSets.all();
-        for (BackupRun run : match.segment.runs()) {
-            RecordedMoment.ShardState shard = moment.shards().get(shards.size());
+        for (int i = 0; i < match.segment.runs().size(); i++) {
+            BackupRun run = match.segment.runs().get(i);
+            RecordedMoment.ShardState shard = moment.shards().get(i);
             List<ServerFiles.Part> parts = run.filesUpTo(shard.position().offset(), damage::put);
             shards.add(RestorePoint.Shard.of(run, parts, shard.slots()));
             uncoveredSlots.andNot(shard.slots().all());

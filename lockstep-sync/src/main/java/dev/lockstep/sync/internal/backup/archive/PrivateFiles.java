@@ -57,8 +57,7 @@ final class PrivateFiles {
                     attributes.setOwner(parentAttributes.owner());
                     attributes.setGroup(parentAttributes.group());
                 } catch (FileSystemException e) {
-                    // Only root may change the owner. Any other user writes here with the permission of the folder's
-                    // owner.
+                    // only root may change the owner; another user has the folder owner's permission
                 }
             }
         }

@@ -32,7 +32,7 @@ public final class ReplacementDetector {
     /** The process IDs ({@code run_id}) and replication IDs of the source's primaries. */
     public record Servers(Set<String> runIds, Set<String> replicationIds) {}
 
-    /** The servers up to which the backup has been examined. */
+    /** The source's servers at the last check. The file stores them as {@code RUN_IDS REPLICATION_IDS}, each joined by commas. */
     private Servers known;
 
     /** @param backup the folder before this process has recorded anything */
@@ -76,16 +76,18 @@ public final class ReplacementDetector {
         return Message.of("sync.stale.replaced", name).toString();
     }
 
-    /** Examines the moments since the last call, once the latest is of the current servers. May read whole runs. */
+    /**
+     * Looks for a replacement since the last check. Does nothing until the latest moment is from the current servers. May read whole runs.
+     */
     public void check(BackupFolder backup, Servers current, Consumer<String> warnings)
             throws IOException, InterruptedException {
         Servers latest = new Servers(current.runIds, latestReplicationIds(backup));
-        if (latest.equals(known)
-                || latest.replicationIds.isEmpty()
-                || !current.replicationIds.containsAll(latest.replicationIds)) {
+        boolean isLatestFromCurrentServers =
+                !latest.replicationIds.isEmpty() && current.replicationIds.containsAll(latest.replicationIds);
+        if (latest.equals(known) || !isLatestFromCurrentServers) {
             return;
         }
-        if (Collections.disjoint(known.runIds, latest.runIds)) {
+        if (Collections.disjoint(known.runIds, latest.runIds)) { // all processes are new
             pinReplacements(backup, warnings);
         }
         String line = formatIds(latest.runIds) + " " + formatIds(latest.replicationIds);
@@ -111,14 +113,14 @@ public final class ReplacementDetector {
     }
 
     private static boolean isReplaced(Segment before, Segment after) throws IOException, InterruptedException {
-        // An empty restart is a loss of keys, which the key counts reveal.
+        // A server that comes back empty is no replacement: the key counts reveal that as a loss.
         long keys = after.first().keyCount();
         boolean isEmptyRestart = keys <= RecordedIncident.SMALL_KEY_COUNT
                 && 2 * keys < before.last().keyCount();
-        if (isEmptyRestart
-                || !Collections.disjoint(before.runs(), after.runs())
+        boolean continuesHistory = !Collections.disjoint(before.runs(), after.runs())
                 || !Collections.disjoint(
-                        before.last().replicationIds(), after.first().replicationIds())) {
+                        before.last().replicationIds(), after.first().replicationIds());
+        if (isEmptyRestart || continuesHistory) {
             return false;
         }
         KeySample sample = KeySample.of(before, after.firstTime());
@@ -134,7 +136,7 @@ public final class ReplacementDetector {
             RecordedIncident incident =
                     new RecordedIncident(replacedAt, description, /* lostMostKeys= */ true, LossCandidate.LAST);
             MomentLog.addNamed(backup.folder(), name, moments.getLast(), incident);
-            // The process may end before it next updates the marker.
+            // Mark the backup as stale at once, since the process may end before its next periodic check.
             StaleMarkerFile.write(backup.folder(), staleReason(name));
             warnings.accept("The backup is stale: " + staleReason(name));
         }

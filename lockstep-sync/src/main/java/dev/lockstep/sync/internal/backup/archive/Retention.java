@@ -21,8 +21,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Decides which moments and runs a backup keeps, and deletes the rest. It keeps the moments since a cutoff, the last moments of the
- * previous run, and the pinned moments. While no moment is restorable, it keeps everything. Immutable.
+ * Decides which moments and runs a backup keeps, deletes the rest, and lists the kept files in the header. It keeps the moments since a
+ * cutoff, the pinned moments, and the last moments before the newest snapshot. While no moment is restorable, it keeps everything.
+ *
+ * <p>An instance is the immutable decision for one cutoff. The static methods also choose and release the pinned moments.
  */
 public final class Retention {
     /**
@@ -33,10 +35,7 @@ public final class Retention {
 
     private static final String RELEASED_SUFFIX = ".released";
 
-    /**
-     * How precisely the start of a key loss is known, best first. If the start is uncertain, the backup names several candidate moments for
-     * one loss.
-     */
+    /** How precisely the start of a key loss is known, best first. An uncertain start gives one loss several named candidate moments. */
     private enum Precision {
         SECONDS,
         MINUTES,
@@ -50,18 +49,13 @@ public final class Retention {
     private Retention(BackupFolder backup, Instant cutoff) {
         this.backup = backup;
         Timeline timeline = backup.timeline();
-        List<Segment> segments = timeline.periodicSegments();
-        List<Segment> kept = new ArrayList<>(segmentsSincePreviousRun(segments));
-        timeline.latest().ifPresent(kept::add);
-        kept.addAll(pinned(timeline));
-        Stream.concat(segments.stream(), timeline.namedSegments().stream())
-                .filter(segment -> !segment.lastTime().isBefore(cutoff))
-                .forEach(kept::add);
-
+        boolean keepsEverything = timeline.periodicSegments().isEmpty();
+        List<Segment> kept = keptSegments(timeline, cutoff);
+        // Keep the files of those segments, and also recent moment files and runs that are not restorable yet.
         Set<Path> needed = kept.stream().map(segment -> segment.file().path()).collect(Collectors.toSet());
         List<MomentFile> periodicFiles = backup.metadata().periodicMomentFiles;
         this.keptMomentFiles = backup.momentFiles().stream()
-                .filter(file -> segments.isEmpty()
+                .filter(file -> keepsEverything
                         || needed.contains(file.path())
                         || !file.last().time().isBefore(cutoff)
                         || file.path().equals(periodicFiles.getLast().path())) // it may be being written
@@ -69,9 +63,20 @@ public final class Retention {
         kept.forEach(segment -> segment.runs().forEach(run -> keptRuns.add(run.folder())));
         // A run that no moment needs may still hold the last writes before a failure.
         backup.runs().stream()
-                .filter(run -> segments.isEmpty() || !run.writtenAt().isBefore(cutoff))
+                .filter(run -> keepsEverything || !run.writtenAt().isBefore(cutoff))
                 .forEach(run -> keptRuns.add(run.folder()));
         timeline.latestRuns().forEach(this::keepPreviousRun);
+    }
+
+    private static List<Segment> keptSegments(Timeline timeline, Instant cutoff) {
+        List<Segment> segments = timeline.periodicSegments();
+        List<Segment> kept = new ArrayList<>(segmentsSincePreviousRun(segments));
+        timeline.latest().ifPresent(kept::add);
+        kept.addAll(pinned(timeline));
+        Stream.concat(segments.stream(), timeline.namedSegments().stream())
+                .filter(segment -> !segment.lastTime().isBefore(cutoff))
+                .forEach(kept::add);
+        return kept;
     }
 
     /** The last segment whose runs differ from the latest segment's, and all after it. If there is none, only the latest. */
@@ -95,13 +100,12 @@ public final class Retention {
     }
 
     /**
-     * The pinned moments, which never expire. For each {@link Precision}, these are the candidate moments of the largest loss whose start
-     * is known at least that precisely.
+     * The pinned moments, which never expire: the candidate moments of up to three losses and two replacements of the source.
      *
-     * <p>Pinning only the largest loss would not do. A normal daily decline by half also counts as a loss, and begins at the peak key
-     * count, so it would displace every real one.
+     * <p>For each {@link Precision}, the largest loss whose start is known at least that precisely is pinned. One largest loss would not
+     * do: a normal daily decline by half also counts as a loss. It starts from the peak key count, so it would displace every real loss.
      *
-     * <p>The moments before the first and the last replacement of the source are pinned too, since the new server may have more keys.
+     * <p>The first and the last replacement are pinned regardless of key counts, since the new server may have more keys.
      */
     static List<Segment> pinned(Timeline timeline) {
         List<Segment> replaced = beforeReplacements(timeline);
@@ -200,9 +204,8 @@ public final class Retention {
     }
 
     /**
-     * Updates the list of required files in the folder's header.
+     * Lists the files that must exist in the folder's header: those that will still be kept after {@code UNLIST_LEAD_TIME}.
      *
-     * @param cutoff moments before it expire
      * @param firstOpenId moment files with this or a later ID may still grow
      */
     public static void updateHeader(BackupArchive archive, BackupFolder backup, Instant cutoff, FileId firstOpenId)
@@ -223,14 +226,13 @@ public final class Retention {
         }
         for (BackupRun run : backup.runs()) {
             if (upcoming.keptRuns.contains(run.folder())) {
-                RunIndex index = run.index();
+                RunIndex index = run.index(); // listed by its upload name; a reader also accepts any newer index
                 requiredFiles.put(
                         PrivateFiles.relativeName(backup.folder(), index.uploadPath()),
-                        new RequiredFile(0, index.startedAt(), index.startedAt()));
+                        new RequiredFile(/* sizeBytes= */ 0, index.startedAt(), index.startedAt()));
             }
         }
-        // A missing file stays listed, and so reported, until its moments would have expired and the backup has newer
-        // snapshots.
+        // A missing file stays listed, and so reported, until it is older than the cutoff and all current snapshots.
         Instant oldestCurrentSnapshot = backup.timeline().latestRuns().stream()
                 .map(run -> run.index().startedAt())
                 .min(Comparator.naturalOrder())
@@ -243,7 +245,7 @@ public final class Retention {
         archive.updateHeader(requiredFiles);
     }
 
-    /** The cutoffs after which one more run may expire, in order. */
+    /** Ascending cutoffs that end with {@code to}. Each may let one more run expire, so that a caller can free disk space step by step. */
     public static List<Instant> cutoffsBetween(BackupFolder backup, Instant from, Instant to) {
         Stream<Instant> cutoffs = backup.runs().stream()
                 .map(run -> run.writtenAt().plusMillis(1))
@@ -252,12 +254,7 @@ public final class Retention {
         return Stream.concat(cutoffs, Stream.of(to)).toList();
     }
 
-    /**
-     * Deletes the moments that it does not keep, and the runs that no other moment needs.
-     *
-     * @param activeRuns the runs that are being written
-     * @return the runs that it has deleted
-     */
+    /** Deletes the moment files and runs that are not kept under this cutoff, except the active runs. Returns the deleted runs. */
     public static List<Path> deleteExpired(BackupFolder backup, Instant cutoff, Set<Path> activeRuns)
             throws IOException {
         Retention kept = new Retention(backup, cutoff);
@@ -272,7 +269,7 @@ public final class Retention {
                 .distinct()
                 .toList();
         if (!expiredMomentFiles.isEmpty() || !expiredRuns.isEmpty()) {
-            backup.force();
+            backup.force(); // the data that replaces them must survive a crash
         }
         // The moments go first, so that none is ever without its runs.
         for (MomentFile file : expiredMomentFiles) {

@@ -109,8 +109,8 @@ record RunFile(
     }
 
     /**
-     * Whether the file fails its SHA-256 check, or cannot be read. Always false for an increment of backup format 1 (no '-' in its name),
-     * since only a load can find where its damage begins.
+     * Whether the file fails its SHA-256 check, or cannot be read. Always false for an increment of format 1 (no '-' in its name): it has
+     * no markers, so only a load can find where its damage begins.
      */
     static boolean failsChecksum(ServerFiles.Part part) {
         if (part.sha256() == null || part.path().getFileName().toString().matches("[^-]*\\.aof")) {

@@ -19,15 +19,26 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The index of a backup run, which lists the run's data files with their replication offsets and checksums. Each process that resumes a run
- * writes an index with a new name. Indexes of the older backup format 1 can still be read. Immutable.
+ * The index of a backup run, which lists the run's data files. Each process that resumes a run writes an index with a new name. Immutable.
+ *
+ * <p>The file has these lines, here with the components that they fill, and a final checksum. Format 1 has no checksum, and lists its files
+ * in the AOF manifest instead.
+ *
+ * <pre>
+ * begun EPOCH_MILLIS                                                        startedAt
+ * history REPLICATION_ID OFFSET                                             lineage
+ * renamed NAME                                                              secretNames
+ * closed NAME START_OFFSET END_OFFSET DATABASE EPOCH_MILLIS BYTES SHA256    files
+ * open NAME START_OFFSET                                                    files
+ * file-crc32c SHA256 CRC                                                    crcBySha256
+ * end OFFSET DATABASE LAST_INCREMENT BYTES                                  openIncrementEnd, only in format 1
+ * </pre>
  *
  * @param startedAt when the snapshot began to arrive
  * @param lineage the run's successive replication IDs, each with the offset from which it applies
- * @param files the snapshot and the contiguous increments. Only the last may be open, that is, still being written
+ * @param files the snapshot and the contiguous increments. Only the last may be open
  * @param secretNames the names under which the source has run commands renamed by {@code rename-command}
- * @param crcBySha256 the CRC-32C of each closed file, which is far cheaper to check than its SHA-256. Earlier releases neither write nor
- *     keep it
+ * @param crcBySha256 the CRC-32C of each closed file, which is far cheaper to check than its SHA-256. Earlier releases drop or omit it
  * @param openIncrementEnd in format 1, how far the open increment is on disk; null if that must be read from the increment itself
  */
 record RunIndex(
@@ -93,7 +104,6 @@ record RunIndex(
                 }
                 case "open" -> files.add(parseFile(run, ChecksummedText.splitFields(line, 3), files.size()));
                 case "closed" -> {
-                    // closed NAME START_OFFSET END_OFFSET DATABASE EPOCH_MILLIS BYTES SHA256
                     String[] fields = ChecksummedText.splitFields(line, 8);
                     RunFile file = parseFile(run, fields, files.size());
                     EndMarker end = parseMarker(fields[3], fields[4], ChecksummedText.parseTime(fields[5]), fields[6]);
@@ -128,11 +138,7 @@ record RunIndex(
                 ChecksummedText.parseNumber(bytes));
     }
 
-    /**
-     * Reads an index of format 1, whose files are listed in the AOF manifest.
-     *
-     * @param endFields the fields of the line {@code end OFFSET DATABASE LAST_INCREMENT BYTES}
-     */
+    /** Completes an index of format 1 from the AOF manifest, whose entries have the attributes of the files, and from its "end" line. */
     private static RunIndex readFormat1(Path path, Instant startedAt, List<Position> lineage, String[] endFields)
             throws IOException {
         Path run = Objects.requireNonNull(path.getParent());
@@ -158,7 +164,8 @@ record RunIndex(
                 files.add(file);
             }
             RunFile last = files.getLast();
-            // The end line and the manifest are written separately, so they may disagree.
+            // The end line and the manifest are written separately, so they may disagree. Trust the line if it is about
+            // the open last file. If it only ends where the last file starts or was closed, take it with 0 bytes.
             boolean refersToLastFile = ChecksummedText.parseNumber(endFields[3]) == last.number();
             boolean offsetsMatch =
                     recordedEnd.offset() == (last.isClosed() ? last.closedEnd().offset() : last.startOffset());

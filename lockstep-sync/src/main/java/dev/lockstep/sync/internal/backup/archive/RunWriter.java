@@ -40,13 +40,12 @@ import java.util.zip.CheckedInputStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Appends a shard's replication stream to a backup run. After a failure, discard the writer and call {@link #resume}. Confined to one
- * thread.
+ * Creates or resumes a backup run, and appends a shard's replication stream to it. After a failure, discard the writer and call
+ * {@link #resume}: the open increment is valid up to its last {@link EndMarker}. Confined to one thread.
+ *
+ * <p>Each snapshot and each command must first pass the parser of a restore, so a run never has data that a restore cannot read.
  */
 public final class RunWriter implements AutoCloseable {
-    /* After a crash, the open increment is valid up to its last EndMarker. The parser of a restore reads each snapshot and each command
-     * first, so a run never has data that a restore cannot read. */
-
     private static final int CHUNK_BYTES = 256 << 10;
     private static final long MAX_INCREMENT_BYTES = 64 << 20;
 
@@ -56,12 +55,13 @@ public final class RunWriter implements AutoCloseable {
 
     private final Instant startedAt;
     private final List<RunFile> files;
-    /** The run's successive replication IDs, each with the offset from which it applies. */
     private final List<Position> lineage;
 
     private final ByteBuf writeBuffer = Unpooled.buffer(CHUNK_BYTES);
     private final ByteBuf unitBuffer = Unpooled.buffer();
+    /** Like {@code crc} and {@code incrementBytes}, this covers the bytes written to the open increment so far. */
     private final MessageDigest digest = DataFile.newSha256();
+
     private final CRC32C crc = new CRC32C();
     /** The source's names for commands that it has renamed with {@code rename-command}. */
     private final Set<String> secretNames;
@@ -71,18 +71,18 @@ public final class RunWriter implements AutoCloseable {
     private EndMarker lastMarker;
     private FileChannel out;
     private long incrementBytes;
+    /** The source's offset after the last appended unit. {@code database} is what its stream has selected there. */
     private long offset;
+
     private int database;
 
-    /**
-     * The offset that a reader would compute at the end of the open increment, by adding up command lengths. Where that differs from the
-     * stream's offset, an #OFFSET line corrects it. -1 if unknown.
-     */
-    private long offsetInFile = -1;
+    /** The offset that a reader computes by adding up the lengths of the commands. An #OFFSET line corrects it where it would be wrong. */
+    private long offsetInFile;
 
     /** The database selected at the end of the open increment; -1 until its first SELECT. */
     private int databaseInFile = -1;
 
+    /** Closes the increment that the last writer may have left open, and opens a new one under a new index. */
     private RunWriter(BackupRun run, FileId sessionId) throws IOException {
         RunIndex index = run.index();
         this.folder = run.folder();
@@ -100,7 +100,7 @@ public final class RunWriter implements AutoCloseable {
         this.offset = lastMarker.offset();
         this.database = lastMarker.database();
         this.lineage = new ArrayList<>(index.lineage());
-        lineage.removeIf(from -> from.offset() > offset);
+        lineage.removeIf(from -> from.offset() > offset); // a failure may have lost the end of the stream
         this.out = openNextIncrement();
         // The new index is on disk, so the old index and a replaced open increment can be deleted.
         if (!index.path().equals(indexPath())) {
@@ -136,7 +136,7 @@ public final class RunWriter implements AutoCloseable {
             }
             EndMarker closing = writeMarker(to, end.offset(), end.database(), end.time());
             PrivateFiles.rename(tempPath, recovered.uncompressedPath());
-            files.add(withChecksums(recovered, closing));
+            files.add(finishChecksums(recovered, closing));
         } finally {
             Files.deleteIfExists(tempPath);
         }
@@ -168,6 +168,7 @@ public final class RunWriter implements AutoCloseable {
                 }
                 to.force(true);
             }
+            // If a restore cannot read the snapshot, this moves it aside and throws.
             new UnreadableSnapshot(Objects.requireNonNull(folder.getParent())).check(base.uncompressedPath());
             EndMarker end = new EndMarker(start.offset(), start.database(), now, size);
             String sha256 = HexFormat.of().formatHex(hash.digest());
@@ -189,9 +190,9 @@ public final class RunWriter implements AutoCloseable {
 
     /** Resumes at the end of a run, in a new increment. */
     public static RunWriter resume(Path folder, FileId sessionId) throws IOException {
-        List<Path> indexes = RunIndex.listIndexFiles(folder);
+        RunIndex index = RunIndex.read(RunIndex.listIndexFiles(folder).getLast());
         // The writer does not use the run's shard number and ID, so they are placeholders.
-        return new RunWriter(new BackupRun(0, sessionId, RunIndex.read(indexes.getLast()), true, Set.of()), sessionId);
+        return new RunWriter(new BackupRun(0, sessionId, index, /* isNewest= */ true, Set.of()), sessionId);
     }
 
     private RunFile lastFile() {
@@ -259,11 +260,7 @@ public final class RunWriter implements AutoCloseable {
         isIndexStale |= secretNames.add(ChecksummedText.toSingleLine(secretName));
     }
 
-    /**
-     * Appends one command or transaction.
-     *
-     * @param storedForm returns the command to store for each index, or null to omit it
-     */
+    /** Appends a unit: a command or a transaction. {@code storedForm} gives the command to store for each index, or null to omit it. */
     public void append(ReplicationUnit unit, IntFunction<@Nullable RespCommand> storedForm) throws IOException {
         unitBuffer.clear();
         for (int i = 0; i < unit.commandCount(); i++) {
@@ -285,7 +282,7 @@ public final class RunWriter implements AutoCloseable {
             if (unit.isTransaction()) {
                 RespCommand.EXEC.writeTo(unitBuffer);
             }
-            if (offsetInFile < 0 || offsetInFile + unitBuffer.readableBytes() != unit.endOffset()) {
+            if (offsetInFile + unitBuffer.readableBytes() != unit.endOffset()) {
                 writeBuffer.writeCharSequence(
                         IncrementScanner.OFFSET_PREFIX + unit.endOffset() + "\r\n", StandardCharsets.US_ASCII);
             }
@@ -357,10 +354,10 @@ public final class RunWriter implements AutoCloseable {
 
     private void closeIncrement() throws IOException {
         out.close();
-        files.set(files.size() - 1, withChecksums(lastFile(), lastMarker));
+        files.set(files.size() - 1, finishChecksums(lastFile(), lastMarker));
     }
 
-    private RunFile withChecksums(RunFile increment, EndMarker end) {
+    private RunFile finishChecksums(RunFile increment, EndMarker end) {
         String sha256 = HexFormat.of().formatHex(digest.digest());
         crcBySha256.put(sha256, ChecksummedText.hex(crc.getValue()));
         return increment.asClosed(end, sha256);
@@ -382,9 +379,9 @@ public final class RunWriter implements AutoCloseable {
     /** Whether a new snapshot is due: this one is old or from the future, or a restore would spend most of its time on the increments. */
     public boolean isSnapshotDue(Duration snapshotInterval, Instant now) {
         long streamBytes = offset - files.getFirst().startOffset();
+        long snapshotBytes = files.getFirst().closedEnd().bytes();
         return Duration.between(startedAt, now).abs().compareTo(snapshotInterval) > 0
-                || streamBytes
-                        > Math.max(1L << 30, 3 * files.getFirst().closedEnd().bytes());
+                || streamBytes > Math.max(1L << 30, 3 * snapshotBytes);
     }
 
     @Override

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.backup.archive;
 
+import dev.lockstep.format.internal.file.ServerFiles;
 import dev.lockstep.format.internal.key.SlotSets;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.SlotRange;
@@ -53,10 +54,7 @@ final class Salvage {
 
     private Salvage() {}
 
-    /**
-     * @param until no write is taken that came after this time; {@link Instant#MAX} to take all
-     * @return null if no snapshot is that old
-     */
+    /** Takes all writes up to {@code until}, which may be {@link Instant#MAX}. Returns null if no snapshot is that old. */
     static @Nullable RestorePoint findRestorePoint(BackupFolder backup, Instant until) throws IOException {
         List<ShardCandidate> candidates = bestCandidatePerShard(backup, until);
         // If several shards claim a slot, the most recent observation wins.
@@ -71,29 +69,19 @@ final class Salvage {
         BitSet uncoveredSlots = SlotSets.all();
         Instant latest = Instant.EPOCH;
         for (ShardCandidate candidate : candidates) {
-            ShardSlots knownSlots = candidate.slots == null ? new ShardSlots(List.of(), List.of()) : candidate.slots;
-            BitSet owned = SlotRange.toSet(knownSlots.owned());
-            owned.and(uncoveredSlots);
-            if (owned.isEmpty() && !knownSlots.owned().isEmpty()) {
-                continue; // its slots went to other shards later
+            ShardSlots slots = claimSlots(candidate, uncoveredSlots);
+            if (slots == null) {
+                continue;
             }
-            uncoveredSlots.andNot(owned);
-            // The shard may have gained slots since its last moment.
-            boolean extendsPastLastMoment =
-                    candidate.completeUntil.isAfter(candidate.slotsObservedAt.plus(MomentLimits.READER_GAP_THRESHOLD));
-            BitSet possiblyImported = extendsPastLastMoment ? SlotSets.all() : SlotRange.toSet(knownSlots.importing());
-            possiblyImported.andNot(owned);
-            shards.add(RestorePoint.Shard.of(
-                    candidate.run,
-                    candidate.run.filesUpTo(candidate.offset, damage::put),
-                    new ShardSlots(SlotRange.of(owned), SlotRange.of(possiblyImported))));
+            List<ServerFiles.Part> parts = candidate.run.filesUpTo(candidate.offset, damage::put);
+            shards.add(RestorePoint.Shard.of(candidate.run, parts, slots));
             // The backup's damage list does not cover runs whose lost index had to be rebuilt.
             Optional.ofNullable(candidate.run.damage())
                     .map(Message::toString)
                     .filter(text -> !losses.contains(text))
                     .ifPresent(losses::add);
             boolean isOneOfSeveral =
-                    candidate.slots == null ? candidates.size() > 1 : !knownSlots.equals(ShardSlots.ALL);
+                    candidate.slots == null ? candidates.size() > 1 : !candidate.slots.equals(ShardSlots.ALL);
             losses.add("Writes to " + BackupRun.SHARD_PREFIX + candidate.run.shard() + " after "
                     + candidate.completeUntil
                     + (isOneOfSeveral ? ", and any keys that migrated to that shard after that time" : ""));
@@ -101,8 +89,7 @@ final class Salvage {
             latest = candidate.completeUntil.isAfter(latest) ? candidate.completeUntil : latest;
         }
         // If reading has revealed new damage, start again: that candidate ends earlier than assumed, and another run
-        // may now reach further. Only files with checksum marker lines count, since only those show where the damage
-        // begins.
+        // may now reach further. Files without markers do not count, since nothing shows where their damage begins.
         List<Path> newlyDamaged = damage.keySet().stream()
                 .filter(file -> RunFile.hasMarkers(file)
                         && !backup.metadata().damagedFiles.contains(file))
@@ -119,6 +106,23 @@ final class Salvage {
                 ? null
                 : new RestorePoint(
                         latest, /* exact= */ false, /* name= */ null, shards, flushWarnings(selected), losses);
+    }
+
+    /** Removes the candidate's slots from the uncovered ones, and returns them. Returns null if other shards have claimed all of them. */
+    private static @Nullable ShardSlots claimSlots(ShardCandidate candidate, BitSet uncoveredSlots) {
+        ShardSlots knownSlots = candidate.slots == null ? new ShardSlots(List.of(), List.of()) : candidate.slots;
+        BitSet owned = SlotRange.toSet(knownSlots.owned());
+        owned.and(uncoveredSlots);
+        if (owned.isEmpty() && !knownSlots.owned().isEmpty()) {
+            return null;
+        }
+        uncoveredSlots.andNot(owned);
+        // If the data goes well beyond the shard's last moment, the shard may have gained any slot since.
+        boolean extendsPastLastMoment =
+                candidate.completeUntil.isAfter(candidate.slotsObservedAt.plus(MomentLimits.READER_GAP_THRESHOLD));
+        BitSet possiblyImported = extendsPastLastMoment ? SlotSets.all() : SlotRange.toSet(knownSlots.importing());
+        possiblyImported.andNot(owned);
+        return new ShardSlots(SlotRange.of(owned), SlotRange.of(possiblyImported));
     }
 
     private static List<ShardCandidate> bestCandidatePerShard(BackupFolder backup, Instant until) throws IOException {
@@ -176,10 +180,8 @@ final class Salvage {
     }
 
     /**
-     * Determines how far a run can restore its shard without writes after {@code until}.
-     *
-     * <p>Returns null for a run that started after {@code until}, unless an earlier moment lies within it: a snapshot arrives some time
-     * after the server took it.
+     * Determines how far a run can restore its shard without writes after {@code until}. Returns null if the run started later, unless an
+     * earlier moment lies within it: a snapshot arrives some time after the server took it.
      */
     private static @Nullable ShardCandidate candidateOf(BackupRun run, List<MomentFile> files, Instant until)
             throws IOException {
@@ -188,8 +190,7 @@ final class Salvage {
         if (startedAfter(run, until) && !isMomentInRun) {
             return null;
         }
-        // Start from the end of the run's undamaged part. If the run goes on past the time limit, go back to the last
-        // marker within the limit.
+        // Take the end of the run's intact part, or the last marker within the time limit if that comes first.
         long end = Math.max(run.startOffset(), run.intactEndOffset());
         long offset = end;
         Instant arrivedAt = run.writtenAt(end);

@@ -17,14 +17,14 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Determines which moments of a backup are restorable, which runs they need, and where the gaps are. Immutable. */
+/** Joins a backup's moments with its runs: groups the restorable moments into segments, and finds the gaps between them. Immutable. */
 final class Timeline {
 
     static final String MISSING_WRITES_REASON =
             "a shard's writes were not recorded, as can happen in a failover, or before the first snapshot of a new shard";
 
     /**
-     * Consecutive restorable moments of one file that need the same runs. A named moment is a segment by itself.
+     * Consecutive restorable moments of one file that need the same runs, one per shard. A named moment is a segment by itself.
      *
      * @param gapReason why moments are missing before the segment; null if none are
      */
@@ -68,7 +68,7 @@ final class Timeline {
     private final Map<Path, String> numberedNames = new HashMap<>();
     private final List<String> damage = new ArrayList<>();
 
-    /** Why moments are missing before the next segment; null if none are. */
+    /** Used during construction: why moments are missing before the next segment; null if none are. */
     private @Nullable String pendingGapReason;
 
     Timeline(
@@ -81,7 +81,7 @@ final class Timeline {
         this.runContains = runContains;
         for (MomentFile file : periodicFiles) {
             try {
-                add(file);
+                addSegmentsOf(file);
             } catch (NoSuchFileException e) {
                 pendingGapReason = MISSING_WRITES_REASON; // a running backup has just deleted it
             }
@@ -89,10 +89,14 @@ final class Timeline {
         for (MomentFile file : namedFiles) {
             List<BackupRun> requiredRuns = runsContaining(file.first());
             if (!requiredRuns.isEmpty()) {
-                namedSegments.add(new Segment(file, file.first(), file.first(), requiredRuns, null));
+                namedSegments.add(new Segment(file, file.first(), file.first(), requiredRuns, /* gapReason= */ null));
             }
         }
         namedSegments.sort(Comparator.comparing(Segment::firstTime));
+        numberRepeatedNames();
+    }
+
+    private void numberRepeatedNames() {
         Map<String, Integer> occurrences = new HashMap<>();
         for (Segment segment : namedSegments) {
             int occurrence = occurrences.merge(segment.file.name(), 1, Integer::sum);
@@ -102,10 +106,8 @@ final class Timeline {
         }
     }
 
-    /**
-     * Splits a file's moments into segments. Reads the whole file only if its first and last moments are not restorable from the same runs.
-     */
-    private void add(MomentFile file) throws IOException {
+    /** Reads the whole file only if its first and last moments are not restorable from the same runs. */
+    private void addSegmentsOf(MomentFile file) throws IOException {
         pendingGapReason = file.gapReason() == null ? pendingGapReason : file.gapReason();
         List<BackupRun> requiredRuns = runsContaining(file.first());
         if (!requiredRuns.isEmpty() && requiredRuns.equals(runsContaining(file.last()))) {
@@ -120,7 +122,7 @@ final class Timeline {
             requiredRuns = runsContaining(moment);
             if (requiredRuns.isEmpty()) {
                 pendingGapReason = pendingGapReason == null ? MISSING_WRITES_REASON : pendingGapReason;
-            } else if (requiredRuns.equals(previousRuns)) {
+            } else if (requiredRuns.equals(previousRuns)) { // extend the last segment
                 Segment last = periodicSegments.removeLast();
                 periodicSegments.add(new Segment(file, last.first, moment, requiredRuns, last.gapReason));
             } else {
@@ -208,8 +210,8 @@ final class Timeline {
     }
 
     /**
-     * The segment that ends with the latest restorable moment: the last periodic segment, or an exact moment just after it. Recording order
-     * decides, since the clock may have been set back.
+     * The segment that ends with the latest restorable moment: the last periodic segment, or an exact moment just after it. An exact moment
+     * with a later time is not enough, since the clock may have been set back; its offsets must be later too.
      */
     Optional<Segment> latest() {
         Optional<Segment> last = lastPeriodic();
@@ -234,6 +236,7 @@ final class Timeline {
                 .sum();
     }
 
+    /** The damaged lines that were found in moment files that had to be read whole. */
     List<String> damage() {
         return damage;
     }

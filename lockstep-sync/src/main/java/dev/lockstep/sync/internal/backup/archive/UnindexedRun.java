@@ -28,7 +28,7 @@ record UnindexedRun(int shard, FileId id, Path folder) {
         try {
             return origin == null
                     ? Optional.empty()
-                    : Optional.of(new BackupRun(shard, id, rebuildIndex(origin), false, damagedFiles));
+                    : Optional.of(new BackupRun(shard, id, rebuildIndex(origin), /* isNewest= */ false, damagedFiles));
         } catch (OperatorNeededException | IllegalArgumentException | EOFException | ZipException e) {
             return Optional.empty(); // the run is reported as damaged already
         }
@@ -61,11 +61,11 @@ record UnindexedRun(int shard, FileId id, Path folder) {
         }
         return new RunIndex(
                 folder.resolve(RunIndex.PREFIX + id),
-                origin.createdAt().plusSeconds(1),
+                origin.createdAt().plusSeconds(1), // the creation time is rounded down to a second
                 List.of(origin.position()),
                 files,
-                Set.of(),
-                Map.of(),
-                null);
+                /* secretNames= */ Set.of(),
+                /* crcBySha256= */ Map.of(),
+                /* openIncrementEnd= */ null);
     }
 }

@@ -9,7 +9,7 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The progress of a backup's upload command, stored in the backup folder for monitoring. Immutable.
+ * The progress of a backup's upload command. For monitoring, the folder stores it as one line of these components. Immutable.
  *
  * @param commandChecksum identifies the command line, which may contain secrets
  * @param maxLag how far the uploaded copy may be behind
@@ -26,6 +26,10 @@ public record UploadStatus(
         @Nullable Instant failingSince,
         String failure) {
     public static final String FILE_NAME = ".uploaded";
+
+    static UploadStatus initial(String commandChecksum, Duration maxLag, Instant now) {
+        return new UploadStatus(commandChecksum, maxLag, now, null, null, "");
+    }
 
     /** Returns empty if no upload command was ever configured, or the file is unreadable. A backup with such a command then rewrites it. */
     public static Optional<UploadStatus> read(Path folder) {
