@@ -48,18 +48,19 @@ final class BackupHealthReporter {
         boolean isHealthy = latestRestorable != null
                 && latestRestorable.plus(MomentLimits.MAX_WRITE_DELAY).isAfter(now);
         boolean isSound = isHealthy && backup.unreadableSnapshots().isEmpty();
+        boolean advancesTooSlowly = stalledAt != null && !stalledAt.equals(latestRestorable);
+        boolean isMomentExpected = latestRestorable != null
+                || snapshotPendingAt.plus(MomentLimits.MAX_WRITE_DELAY).isBefore(now);
         if (isSound && !wasSound) {
             events.accept(
                     hasBeenSound
                             ? "The backup is sound: restore points are being recorded again, as of " + latestRestorable
                             : "The backup is sound: its first restore point has been written");
             hasBeenSound = true;
-        } else if (!isHealthy && stalledAt != null && !stalledAt.equals(latestRestorable)) {
+        } else if (!isHealthy && advancesTooSlowly) {
             warnings.accept("The backup lags behind the source by more than " + MomentLimits.MAX_WRITE_DELAY.toSeconds()
                     + " s. Check the network to the source, the lag of its replicas, and the disk");
-        } else if (!isHealthy
-                && (latestRestorable != null
-                        || snapshotPendingAt.plus(MomentLimits.MAX_WRITE_DELAY).isBefore(now))) {
+        } else if (!isHealthy && isMomentExpected) {
             warnings.accept("The backup has had no complete restore point since "
                     + (latestRestorable != null ? latestRestorable : "it started"));
         }
@@ -72,7 +73,7 @@ final class BackupHealthReporter {
     }
 
     private void reportDamage(BackupFolder backup) {
-        // The recorders warn of unreadable snapshots, and no restore point depends on them.
+        // Skip unreadable snapshots: the recorders warn of them, and no restore point depends on them.
         backup.unreadableSnapshots().values().forEach(message -> reportedDamage.add(message.toString()));
         for (String damage : backup.damage()) {
             if (reportedDamage.add(damage)) {

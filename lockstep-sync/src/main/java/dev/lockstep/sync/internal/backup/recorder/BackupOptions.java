@@ -7,9 +7,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The options of a backup, set through {@code Backup}. Effectively immutable: only {@link #with} modifies an instance, before it is shared.
- */
+/** The options of a backup. Effectively immutable: only {@link #with} modifies an instance, before it is shared. */
 public final class BackupOptions implements Cloneable {
 
     public Duration snapshotInterval = Duration.ofHours(24);

@@ -30,10 +30,7 @@ public final class BackupSource implements AutoCloseable {
 
     private final ServerAccess source;
 
-    /**
-     * Has separate event loops, which write the replication streams to disk, so that a slow disk does not delay the sampling of restore
-     * points.
-     */
+    /** The same source with its own event loops. These write the streams to disk, and a slow disk must not delay the moments. */
     private final ServerAccess replicationAccess;
 
     private final BackupOptions options;
@@ -104,12 +101,12 @@ public final class BackupSource implements AutoCloseable {
                                     + " provider does not support replication, use")
                     + " lockstep sync to copy the data to your own server, and back up that server");
         }
-        String clusterNodes = "";
+        String clusterNodes = ""; // the reply of any node; it identifies the cluster
         for (NodeAddress node : nodesToReplicate()) {
             try (ServerConnection probe = source.probe(node)) {
                 ServerFacts facts = probe.facts();
                 if (facts.text("role").equals("master")) {
-                    // Checks that the primary has enough memory for the replication backlog.
+                    // A primary needs memory for the replication backlog.
                     SourceChecks.checkMemory(facts, options.ignoresSourceMemory).ifPresent(this::warnOrThrow);
                 }
                 if (source.isSharded()) {

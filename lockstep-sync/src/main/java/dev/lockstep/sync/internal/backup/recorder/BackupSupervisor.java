@@ -19,8 +19,8 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * The main loop of a backup. The calling thread supervises the recorders, which write each shard's snapshot and stream to a run on disk. A
- * second thread records a moment every second. A third compresses, uploads and deletes files.
+ * The main loop of a backup. The calling thread supervises the recorders, each of which writes one shard's run on its own thread. The
+ * moment thread records a moment every second. The maintenance thread compresses, uploads and deletes files.
  */
 public final class BackupSupervisor {
     private static final long SECOND_MILLIS = 1_000;
@@ -95,8 +95,8 @@ public final class BackupSupervisor {
             momentThread.start();
             while (true) {
                 long startMillis = clock.millis();
-                boolean hasNewMoment = superviseOnce(staleness);
-                if (once && hasNewMoment) {
+                boolean isUpToDate = supervise(staleness);
+                if (once && isUpToDate) {
                     break;
                 }
                 // Maintenance must know the active runs, and must not upload an index that is being replaced.
@@ -109,15 +109,8 @@ public final class BackupSupervisor {
                     throw new SyncException(
                             "A backup thread failed with the error printed above. Restart the backup to resume it");
                 }
-                if (once && recorders.hasAnyUnreadableData()) {
-                    throw new SyncException(
-                            "The backup failed, because Lockstep could not restore what the source has sent."
-                                    + " The earlier restore points are kept. See the warning above for the cause");
-                }
-                if (once && warnings.havePersistedFor(STALL_TIMEOUT, clock.instant())) {
-                    throw new SyncException(
-                            "The backup failed: no new restore point was recorded for five minutes. See the earlier"
-                                    + " warnings for the cause");
+                if (once) {
+                    throwIfStuck();
                 }
                 sleepAfterIteration(once ? SECOND_MILLIS / 4 : SECOND_MILLIS, startMillis);
             }
@@ -128,8 +121,7 @@ public final class BackupSupervisor {
                 thread.join();
             }
             recorders.stopAll();
-            // A continuous backup ends only by an exception, so it must finish here. The call below is reached only
-            // with once.
+            // A continuous backup leaves the loop only by an exception, so it never reaches the finish() below.
             if (!once) {
                 tryMaintenance(this::finish);
             }
@@ -138,6 +130,20 @@ public final class BackupSupervisor {
         finish();
     }
 
+    /** A continuous backup keeps retrying in these cases, but {@code --once} gives up. */
+    private void throwIfStuck() {
+        if (recorders.hasAnyUnreadableData()) {
+            throw new SyncException("The backup failed, because Lockstep could not restore what the source has sent."
+                    + " The earlier restore points are kept. See the warning above for the cause");
+        }
+        if (warnings.havePersistedFor(STALL_TIMEOUT, clock.instant())) {
+            throw new SyncException(
+                    "The backup failed: no new restore point was recorded for five minutes. See the earlier"
+                            + " warnings for the cause");
+        }
+    }
+
+    /** Pins the last moment of the source if a server with other data has taken its address. */
     private void detectReplacement() throws IOException, InterruptedException {
         replacements.check(archive.lastRead(), source.primaries(), options.listener::warning);
     }
@@ -156,19 +162,16 @@ public final class BackupSupervisor {
         maintenance.runOnce(uploader);
     }
 
-    /** Sleeps ten times as long as the iteration took, up to ten seconds, since each iteration reads all indexes of the folder. */
+    /** Sleeps ten times as long as the iteration took, from {@code minMillis} up to 10 s: reading all indexes of a folder can be costly. */
     private void sleepAfterIteration(long minMillis, long startMillis) throws InterruptedException {
         Thread.sleep(Math.max(minMillis, Math.min(10 * SECOND_MILLIS, 10 * (clock.millis() - startMillis))));
     }
 
     /**
-     * Runs one iteration: starts and stops recorders, reports health, rotates files, and updates which runs must be kept.
-     *
-     * @param staleness checks whether the source still receives the application's writes
-     * @return whether {@code --once} may end. The staleness check must have a result, and this process must have recorded a restorable
-     *     moment after all due snapshots were taken
+     * Runs one iteration: starts and stops recorders, reports health and staleness, rotates files, and updates which runs must be kept.
+     * Returns whether the backup is up to date: it has a restorable moment after all due snapshots, and it is known whether it is stale.
      */
-    private boolean superviseOnce(StalenessMonitor staleness) throws InterruptedException {
+    private boolean supervise(StalenessMonitor staleness) throws InterruptedException {
         BackupFolder backup;
         try {
             backup = archive.read();
@@ -183,8 +186,7 @@ public final class BackupSupervisor {
         rotateAndRecordIncidents(backup, now);
         boolean awaitsFirstMoment =
                 latest == null && startedAt.plus(MomentLimits.MAX_WRITE_DELAY).isAfter(now);
-        // Nothing may be deleted while a key loss may be undetected, or the moment before it is not yet saved under a
-        // name.
+        // Delete nothing while the moment before a key loss has no name, or before a first moment could reveal a loss.
         maintenance.protect(
                 incidents.hasUnnamedLoss() || awaitsFirstMoment
                         ? new Protection.AllRuns()
@@ -193,9 +195,9 @@ public final class BackupSupervisor {
         if (!recorders.haveCurrentSnapshots() || wasClockSetBack) {
             snapshotPendingAt = now;
         }
-        return staleness.update(latest, ReplacementDetector.staleReason(backup).orElse(null), now)
-                && latest != null
-                && latest.isAfter(snapshotPendingAt);
+        String replacedReason = ReplacementDetector.staleReason(backup).orElse(null);
+        boolean isStalenessKnown = staleness.update(latest, replacedReason, now);
+        return isStalenessKnown && latest != null && latest.isAfter(snapshotPendingAt);
     }
 
     private void rotateAndRecordIncidents(BackupFolder backup, Instant now) throws InterruptedException {

@@ -9,9 +9,9 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * Rotates a backup's open files so that they can be uploaded. It first closes the file of moments, and then the increments with the writes
- * up to them, so the closed files alone form a valid backup. Rotates periodically, after each snapshot, and after each moment named by a
- * user or for a key loss. Confined to one thread.
+ * Closes a backup's open files so that they can be uploaded: periodically, after each snapshot, and after each moment named by a user or
+ * for a key loss. It first closes the moment file, and the increments only once they have the writes up to its last moment. So the closed
+ * files alone form a valid backup. Confined to one thread.
  */
 final class FileRotation {
     /** A stalled shard must not delay the upload of the other shards' writes. */

@@ -15,8 +15,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Maintains a backup folder: updates the header's file list, compresses and uploads closed files, and deletes expired moments and runs. One
- * thread at a time may use it.
+ * Maintains a backup folder in passes. Each pass updates the header's list of required files, compresses and uploads closed files, and
+ * deletes expired moments and runs. One thread at a time may run passes.
  */
 final class FolderMaintenance {
     private static final Duration CLOCK_SKEW_WARNING_THRESHOLD = Duration.ofMinutes(5);
@@ -42,9 +42,9 @@ final class FolderMaintenance {
     private final boolean deletesExpired;
     private final DiskCheck disk;
     private volatile Protection protection = new Protection.AllRuns();
-    /** Null until the source has told its time. */
+    /** How far this machine's clock is ahead of the source's, at least zero; null until the source has told its time. */
     private volatile @Nullable Duration clockAhead;
-    /** {@link #onSlowUpload} runs a pass in the middle of another, whose view is outdated from then on. */
+    /** Only this pass may delete. {@link #onSlowUpload} runs a pass in the middle of another, whose view is outdated from then on. */
     private @Nullable Pass latestPass;
 
     private Instant uploadedUntil = Instant.EPOCH;
@@ -85,7 +85,7 @@ final class FolderMaintenance {
                 : Instant.EPOCH;
     }
 
-    /** Uploads files before it deletes any. What could not be uploaded stays, as long as the disk has room. */
+    /** Runs a pass. If the upload fails, the files that are not uploaded stay beyond their expiry, as long as the disk has room. */
     void runOnce(ClosedFileUploader uploader) throws IOException, InterruptedException {
         uploadedUntil = uploader.uploadedUntil();
         Pass pass = new Pass();
@@ -96,7 +96,7 @@ final class FolderMaintenance {
             pass.deleteExpired(uploadedUntil);
             throw e;
         }
-        pass.deleteExpired(Instant.MAX);
+        pass.deleteExpired(/* uploadedBefore= */ Instant.MAX);
     }
 
     /** Warns of a slow upload and deletes expired files, so that a hanging command does not fill the disk. */

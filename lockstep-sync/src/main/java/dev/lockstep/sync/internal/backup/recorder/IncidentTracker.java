@@ -35,13 +35,13 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks incidents at a backup's source: flushes seen in the replication streams, and key losses seen in the key counts. For each, it
- * stores the preceding moment under a name, and tells the user how to restore it. If the start of a loss is uncertain, it names several
- * candidate moments. Thread-safe.
+ * Tracks incidents at a backup's source: flushes seen in the replication streams, and key losses seen in the key counts. Incidents are
+ * queued, and a few seconds later {@link #recordDueIncidents} names the moment before each, and tells the user how to restore it.
+ * Thread-safe.
  *
- * <p>Incidents are queued, and {@link #recordDueIncidents} stores them a few seconds later. A moment before the loss of most keys may be
- * <em>pinned</em>, which exempts it from expiry. A <em>clean-up</em> is an apparent loss: a restore into the source has deleted its
- * temporary (staging) keys.
+ * <p>A {@code Loss} suggests <em>candidate</em> moments: LAST is right before a sudden loss, while EARLIEST and LATEST bound an uncertain
+ * start. The moments before the largest losses of most keys are <em>pinned</em>, which exempts them from expiry. A <em>clean-up</em> is an
+ * apparent loss: a restore into the source has deleted its temporary (staging) keys.
  */
 final class IncidentTracker {
     /** A flush appears both in the stream and in the key counts. Waiting this long merges the two into one report. */
@@ -59,7 +59,7 @@ final class IncidentTracker {
     private static final String NO_MOMENT_SUFFIX = ", and the backup has no earlier restore point";
 
     /**
-     * A command in the stream of a shard.
+     * A flush in the stream of a shard.
      *
      * @param positionBefore the position just before it
      * @param command such as {@code FLUSHALL}
@@ -86,9 +86,8 @@ final class IncidentTracker {
     private record NamedFlush(RecordedMoment moment, RecordedIncident incident) {
 
         /**
-         * Whether the moment before this flush makes another candidate moment redundant, which is the case if it has at least 90% of that
-         * candidate's keys. The exception is an EARLIEST candidate (the earliest possible start of the loss) from well before the flush,
-         * since it may precede an earlier stage of the loss.
+         * Whether the moment before this flush makes a candidate redundant, by having at least 90% of its keys. An EARLIEST candidate from
+         * well before the flush is never redundant, since it may precede an earlier stage of the loss.
          */
         boolean supersedes(LossCandidate candidate, RecordedMoment other) {
             return moment.keyCount() >= other.keyCount() - other.keyCount() / 10
@@ -114,7 +113,7 @@ final class IncidentTracker {
                 .filter(Objects::nonNull)
                 .toList();
         Instant latest = backup.latestTime().orElse(Instant.EPOCH);
-        Instant lastLoss = backup.namedMoments().stream()
+        Instant lastRecordedLoss = backup.namedMoments().stream()
                 .flatMap(namedMoment -> Stream.ofNullable(namedMoment.incident())
                         .filter(incident -> incident.lostMostKeys()
                                 || namedMoment.name().startsWith(RecordedIncident.BEFORE_CLEAN_UP_PREFIX)))
@@ -125,7 +124,8 @@ final class IncidentTracker {
                 latest.minus(KeyCountDropDetector.WINDOW),
                 latest.minus(FULL_REPLAY_WINDOW),
                 REPLAY_STRIDE,
-                moment -> detector.replay(moment, lastLoss));
+                moment -> detector.replay(moment, lastRecordedLoss));
+        // The replay has queued the losses that it found. Drop those that an earlier process has recorded.
         pendingLosses.removeIf(loss -> knownIncidents.stream().anyMatch(incident -> loss.isCoveredBy(incident.time())));
     }
 
@@ -134,21 +134,18 @@ final class IncidentTracker {
         detector.add(moment);
     }
 
-    /**
-     * Queues a flush. A repetition within {@code FLUSH_DEDUP_WINDOW} is ignored, unless it comes from another shard while the first flush
-     * is still queued.
-     */
+    /** Queues a flush, unless it repeats a recent one. The same flush on another shard joins the first one while that is still queued. */
     synchronized void onFlush(Flush flush) {
         flushTimeByDescription
                 .values()
                 .removeIf(time -> Duration.between(time, flush.time).abs().compareTo(FLUSH_DEDUP_WINDOW) > 0);
-        if (flushTimeByDescription.putIfAbsent(flush.description(), flush.time) == null) {
-            pendingFlushes.add(flush);
-        } else if (pendingFlushes.stream().anyMatch(other -> other.description().equals(flush.description()))
-                && pendingFlushes.stream()
-                        .noneMatch(other -> other.shard == flush.shard
-                                && other.description().equals(flush.description()))) {
-            pendingFlushes.add(flush); // the moment must precede it on each shard
+        boolean isFirst = flushTimeByDescription.putIfAbsent(flush.description(), flush.time) == null;
+        List<Integer> queuedShards = pendingFlushes.stream()
+                .filter(other -> other.description().equals(flush.description()))
+                .map(Flush::shard)
+                .toList();
+        if (isFirst || (!queuedShards.isEmpty() && !queuedShards.contains(flush.shard))) {
+            pendingFlushes.add(flush); // the named moment must precede the flush on each shard
         }
     }
 
@@ -169,9 +166,7 @@ final class IncidentTracker {
         return removed > 0 && 2 * loss.remainingKeys() >= before.keys() - removed;
     }
 
-    /**
-     * Names the moment before a clean-up, without warning or pinning, so that the replay after a restart does not mistake it for a loss.
-     */
+    /** Names the moment before a clean-up, without warning or pinning, so that the replay after a restart does not take it for a loss. */
     private static void nameCleanUp(Loss loss, BackupFolder backup) throws IOException {
         Optional<RecordedMoment> before =
                 candidatesOf(loss, backup).values().stream().findFirst();
@@ -296,7 +291,7 @@ final class IncidentTracker {
         }
     }
 
-    /** The restorable moments to name, the preferred one first. */
+    /** The restorable moments of the loss's candidates, the preferred one first. Empty if not even the latest candidate has one. */
     private static Map<LossCandidate, RecordedMoment> candidatesOf(Loss loss, BackupFolder backup) throws IOException {
         Map<LossCandidate, RecordedMoment> candidates = new EnumMap<>(LossCandidate.class);
         KeyCountSeries.Sample latest = loss.latestCandidate();
@@ -337,7 +332,7 @@ final class IncidentTracker {
                         (candidate, runs) -> !candidate.time().isAfter(first.time)
                                 && dueFlushes.stream().allMatch(flush -> isBefore(candidate, runs, flush)))
                 .orElse(null);
-        // A single shard can be restored at any position, so the moment is put right before the flush.
+        // A single shard can be restored at any position, so make up a moment right before the flush.
         if (moment != null && moment.shards().size() == 1) {
             ShardSlots slots = moment.shards().getFirst().slots();
             return new RecordedMoment(
@@ -346,10 +341,7 @@ final class IncidentTracker {
         return moment;
     }
 
-    /**
-     * Whether the moment's offset in the flushed shard is not past the flush. Offsets are compared only within the same run, or under the
-     * same replication ID.
-     */
+    /** Whether the moment is not past the flush in the flushed shard. Offsets are comparable only within a run or a replication ID. */
     private static boolean isBefore(RecordedMoment moment, List<BackupRun> runs, Flush flush) {
         return IntStream.range(0, runs.size())
                 .filter(i -> runs.get(i).shard() == flush.shard)

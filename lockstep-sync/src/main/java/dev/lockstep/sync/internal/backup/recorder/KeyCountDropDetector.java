@@ -22,13 +22,12 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A loss is <i>pending</i> once the count is below half of its peak within a day. It is reported when the count stops falling, so that
  * one deletion is one loss. The peak says little about when the loss began, since counts rise and fall with normal traffic (the <i>daily
- * cycle</i>). So the drop is traced back to its start.
+ * cycle</i>). So {@link #locateStart} traces the loss back, and suggests up to three moments to restore, its <i>candidates</i>. LAST is
+ * right before a sudden drop. EARLIEST and LATEST bound the start if that is ambiguous.
  *
- * <p>A report suggests up to three moments to restore, its <i>candidates</i>. LAST is right before a sudden drop. EARLIEST and LATEST bound
- * the start if that is ambiguous.
- *
- * <p>Positions, including the results of the {@code before...} methods, are sample indexes. The <i>onset</i> is where the count began to
- * fall faster than the daily cycle explains. Deletions are <i>masked</i> if new keys offset them. Rates are in keys per millisecond.
+ * <p>Every {@code int} is the index of a sample, and rates are in keys per millisecond. The <i>onset</i> is where the count began to fall
+ * faster than the daily cycle explains. No search goes back beyond {@code minStart}. Deletions are <i>masked</i> if new keys offset them.
+ * The bare factors, such as a third of a rate, are tolerances of the heuristics, and have no exact meaning.
  */
 final class KeyCountDropDetector {
     /** It is no incident if a source takes longer than this to lose half of its keys. */
@@ -97,9 +96,9 @@ final class KeyCountDropDetector {
 
     private final Consumer<Loss> listener;
     /**
-     * The key count of each moment, and the searches in these samples. {@code excessLoss(rate, from, to)} is the number of keys lost beyond
-     * what the rate explains. {@code startOfDecline} and {@code startOfDrop} find where the count began to fall faster than a rate.
-     * {@code noiseKeys} and {@code fluctuationRate} measure the normal jitter before a sample.
+     * The key count of each moment. {@code excessLoss(rate, from, to)} is the number of keys lost beyond what the rate explains.
+     * {@code startOfDecline} and {@code startOfDrop} find where the count began to fall faster than a rate, and {@code beforeMasked...}
+     * move such a start back. {@code noiseKeys} and {@code fluctuationRate} measure the normal jitter before a sample.
      */
     private final KeyCountSeries counts = new KeyCountSeries();
 
@@ -115,10 +114,7 @@ final class KeyCountDropDetector {
         this.listener = listener;
     }
 
-    /**
-     * Adds a moment from disk after a restart of the backup. Moments up to {@code reportedUntil} trigger no report, since an earlier
-     * process has reported those losses.
-     */
+    /** Adds a moment from disk after a restart. Losses up to {@code reportedUntil} are skipped: an earlier process has reported them. */
     void replay(RecordedMoment moment, Instant reportedUntil) {
         if (moment.time().isAfter(reportedUntil) || moment.keyCount() < 0) {
             add(moment);
@@ -126,7 +122,8 @@ final class KeyCountDropDetector {
         }
         counts.add(moment.time(), moment.keyCount());
         pending = null;
-        // A flush is reported between two moments, so the moment before it still has the keys.
+        // A flush is reported between two moments, so the moment before it still has the keys. Forgetting a moment from
+        // before reportedUntil makes the next one the baseline.
         previous = moment.time().equals(reportedUntil) ? moment : null;
         setBaseline(counts.lastIndex());
     }
@@ -154,10 +151,8 @@ final class KeyCountDropDetector {
         if (isRestart && pending != null && !pending.isRestart) {
             reportIfEnded(Instant.MAX); // the restart is a loss of its own
         }
-        // Three cases: a pending loss continues, a new loss becomes pending, or one shard has lost its keys without
-        // halving the total.
         PendingLoss loss = pending;
-        if (loss != null) {
+        if (loss != null) { // extend the pending loss if the count is still falling
             double minLost = ONGOING_FRACTION_PER_MILLI
                     * counts.keysAt(loss.belowHalfIndex - 1)
                     * counts.millisBetween(loss.end, index);
@@ -167,9 +162,9 @@ final class KeyCountDropDetector {
         } else if (2 * keys < peakKeys
                 && (peakKeys > RecordedIncident.SMALL_KEY_COUNT || (hasNewReplicationId && keys == 0))) {
             pending = new PendingLoss(index, index, isRestart);
-        } else {
-            emptiedShard.ifPresent(description -> listener.accept(new Loss(
-                    moment.time(), description, false, keys, Map.of(LossCandidate.LAST, counts.get(index - 1)))));
+        } else if (emptiedShard.isPresent()) { // one shard has lost its keys, without halving the total
+            Map<LossCandidate, Sample> candidates = Map.of(LossCandidate.LAST, counts.get(index - 1));
+            listener.accept(new Loss(moment.time(), emptiedShard.get(), /* lostMostKeys= */ false, keys, candidates));
         }
     }
 
@@ -179,9 +174,7 @@ final class KeyCountDropDetector {
 
     /**
      * Reports the pending loss if almost no keys are left, the count is rising again or has stopped falling, or the loss has been pending
-     * for too long.
-     *
-     * @param now {@link Instant#MAX} to report a pending loss in any case
+     * for too long. With {@link Instant#MAX}, it reports a pending loss in any case.
      */
     void reportIfEnded(Instant now) {
         PendingLoss loss = pending;
@@ -203,10 +196,7 @@ final class KeyCountDropDetector {
         peakKeys = counts.keysAt(counts.peakIndex(baselineIndex, counts.lastIndex()));
     }
 
-    /**
-     * Drops the samples older than {@code WINDOW}. Always keeps the previous sample, so that a loss while the backup was not running is
-     * noticed.
-     */
+    /** Drops the samples older than {@code WINDOW}, except the previous one, which reveals a loss while the backup was not running. */
     private void trim() {
         int last = counts.lastIndex();
         if (pending == null && counts.millisBetween(0, last) > WINDOW.toMillis() + TRIM_INTERVAL.toMillis()) {
@@ -217,17 +207,15 @@ final class KeyCountDropDetector {
     }
 
     /**
-     * Classifies a loss as a restart, a sudden deletion or a slow decline, and finds its start. Empty if it only continues the previous
-     * loss.
+     * Classifies a loss as a restart, a sudden deletion or a slow decline, and finds its start. Empty if it only continues the last loss.
      */
     private Optional<Loss> locateStart(PendingLoss loss) {
         if (loss.isRestart) {
             int last = loss.belowHalfIndex - 1;
             return Optional.of(suddenLoss(loss, beforeLargeDrop(last), last, last));
         }
-        long remaining = counts.keysAt(loss.belowHalfIndex - 1);
-        Drop drop =
-                counts.shortestDrop(remaining / 4, SUDDEN_DROP_WINDOW, baselineIndex, loss.belowHalfIndex, loss.end);
+        long quarter = counts.keysAt(loss.belowHalfIndex - 1) / 4;
+        Drop drop = counts.shortestDrop(quarter, SUDDEN_DROP_WINDOW, baselineIndex, loss.belowHalfIndex, loss.end);
         int minStart = baselineIndex;
         int onset = findOnset(baselineIndex, loss.end);
         // If this loss closely follows the previous one, decide whether it is a separate loss.
@@ -239,22 +227,30 @@ final class KeyCountDropDetector {
                 minStart = counts.firstIndexWithin(STAGE_WINDOW.toMillis(), lastOnset);
                 onset = findOnset(minStart, loss.end);
             } else if (counts.millisBetween(baselineIndex, onset) <= SUDDEN_DROP_WINDOW.toMillis()
-                    && isSimilarRate(
-                            counts.lostPerMilli(lastOnset, baselineIndex), counts.lostPerMilli(baselineIndex, loss.end))
-                    && (drop == null
-                            || isSimilarRate(drop.keysPerMilli(), counts.lostPerMilli(baselineIndex, loss.end)))) {
-                // The previous loss continues at a similar rate.
+                    && keepsRateOfLastLoss(lastOnset, loss, drop)) {
                 return Optional.empty();
             }
         }
         if (baselineIndex > 0 && counts.continuesDecline(baselineIndex, loss.end)) {
             return Optional.empty();
         }
-        if (drop == null) {
-            return Optional.of(slowLoss(loss, onset, minStart, 0));
-        }
-        // There is a sudden drop. Trace it back to its start.
+        return drop == null
+                ? Optional.of(slowLoss(loss, onset, minStart, /* minLatest= */ 0))
+                : traceSuddenDrop(loss, drop, onset, minStart);
+    }
+
+    /** Whether the count has kept falling at about the rate of the last loss, also during any sudden drop. */
+    private boolean keepsRateOfLastLoss(int lastOnset, PendingLoss loss, @Nullable Drop drop) {
+        double rate = counts.lostPerMilli(baselineIndex, loss.end);
+        return isSimilarRate(counts.lostPerMilli(lastOnset, baselineIndex), rate)
+                && (drop == null || isSimilarRate(drop.keysPerMilli(), rate));
+    }
+
+    /** Traces a sudden drop back to its start, and decides whether it is a deletion, or a part of a decline or of the last loss. */
+    private Optional<Loss> traceSuddenDrop(PendingLoss loss, Drop drop, int onset, int minStart) {
+        long remaining = counts.keysAt(loss.belowHalfIndex - 1);
         double fluctuation = counts.fluctuationRate(drop.from());
+        // Earlier falls belong to the drop if they have a third of its rate, or clearly exceed the usual fluctuation.
         double minRate =
                 Math.min(drop.keysPerMilli() / 3, Math.max(ADJOINING_FRACTION_PER_MILLI * remaining, 2 * fluctuation));
         int start = counts.startOfDrop(drop.from(), minRate, MAX_PAUSE.toMillis(), minStart);
@@ -266,7 +262,8 @@ final class KeyCountDropDetector {
             return Optional.empty();
         }
         if (drop.keysPerMilli() < 3 * fluctuation) {
-            return Optional.of(slowLoss(loss, onset, minStart, drop.from())); // a rise may have hidden its beginning
+            // The drop is hardly faster than the usual ups and downs, so a rise may have hidden its beginning.
+            return Optional.of(slowLoss(loss, onset, minStart, /* minLatest= */ drop.from()));
         }
         if (drop.durationMillis() > MAX_PAUSE.toMillis() && wasDeclining(onset, start, loss.end)) {
             return Optional.of(slowLoss(loss, onset, minStart, 0)); // the drop is only the fastest part of a decline
@@ -274,9 +271,7 @@ final class KeyCountDropDetector {
         return Optional.of(deletionLoss(loss, start, drop.keysPerMilli() / 3, minStart));
     }
 
-    /**
-     * Whether the count was already falling between the onset and the start of a drop, by more than a few batches of expiring keys explain.
-     */
+    /** Whether the count was already falling between the onset and the start of a drop, by more than a few batches of expiries explain. */
     private boolean wasDeclining(int onset, int start, int end) {
         int justBefore = counts.firstIndexWithin(MAX_PAUSE.toMillis(), start);
         // The drop itself may have begun late in the second before its visible start.
@@ -316,6 +311,7 @@ final class KeyCountDropDetector {
             earliest = Math.min(earliest, beforePeak(loss));
         }
         int latest = beforeSecondFall(start, dailyCycleRate(), loss.end);
+        // If the first fall stands alone and leaves most keys, it may have been expiry, and the loss may begin later.
         boolean isAmbiguous =
                 latest > start + 1 && latest < loss.end && 2 * counts.keysAt(latest) > counts.keysAt(start);
         return suddenLoss(loss, earliest, last, isAmbiguous ? latest : last);
@@ -359,16 +355,13 @@ final class KeyCountDropDetector {
 
     /** Moves a start back by the time for which noise and new keys could have masked deletions at this rate. */
     private int beforeMaskedStart(int start, double keysPerMilli, int minStart) {
-        int from =
-                Math.max(minStart, counts.firstIndexWithin((long) (0.1 * counts.keysAt(start) / keysPerMilli), start));
+        long millisToLoseTenth = (long) (0.1 * counts.keysAt(start) / keysPerMilli);
+        int from = Math.max(minStart, counts.firstIndexWithin(millisToLoseTenth, start));
         long hiddenKeys = Math.max(counts.noiseKeys(start), counts.largestRise(from, start));
         return counts.beforeMaskedDecline(start, (long) (hiddenKeys / keysPerMilli), minStart);
     }
 
-    /**
-     * The sample before any recent falls that exceed the noise, and so may be earlier stages of the deletion; {@code start} if there are
-     * none.
-     */
+    /** The sample before any recent falls that exceed the noise, and so may be earlier stages of the deletion; otherwise {@code start}. */
     private int beforeFirstStage(int start, int minStart) {
         int from = Math.max(minStart, counts.firstIndexWithin(STAGE_WINDOW.toMillis(), start));
         int onset = findOnset(minStart, start);
@@ -382,6 +375,7 @@ final class KeyCountDropDetector {
 
     /** The sample before a recent drop by a fifth, as when one shard fails after another; {@code start} if there is no such drop. */
     private int beforeLargeDrop(int start) {
+        // A drop by a quarter of the keys that are left is a drop by a fifth of those before it.
         Drop drop = start <= baselineIndex
                 ? null
                 : counts.shortestDrop(counts.keysAt(start) / 4 + 1, STEEP_DROP_WINDOW, baselineIndex, start, start);
@@ -393,11 +387,13 @@ final class KeyCountDropDetector {
         return counts.beforeMaskedDeletions(first, baselineIndex);
     }
 
+    /** The sample before the peak, by up to half the time of the decline, since deletions may have begun while the count still rose. */
     private int beforePeak(PendingLoss loss) {
         int peak = counts.peakIndex(baselineIndex, loss.belowHalfIndex);
         return counts.beforeMaskedDecline(peak, counts.millisBetween(peak, loss.belowHalfIndex) / 2, baselineIndex);
     }
 
+    /** Builds a report with the candidate LAST, and with EARLIEST and LATEST where they lie before or after it. */
     private Loss suddenLoss(PendingLoss loss, int earliest, int last, int latest) {
         Map<LossCandidate, Integer> indexes = new EnumMap<>(Map.of(LossCandidate.LAST, last));
         if (earliest < last) {

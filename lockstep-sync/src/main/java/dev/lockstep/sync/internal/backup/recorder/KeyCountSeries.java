@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * A time series of a source's key count, sampled about once a second, with the searches that find where a drop began. Not thread-safe.
  *
  * <p>Every {@code int} parameter and result is a sample index. A <em>step</em> is a fall within about ten seconds. Deletions are
- * <em>masked</em> if new keys offset them in the count.
+ * <em>masked</em> if new keys offset them in the count. The bare factors and percentages are tolerances of heuristics.
  */
 final class KeyCountSeries {
     /** Consecutive samples that are further apart have a gap between them. */
@@ -77,7 +77,7 @@ final class KeyCountSeries {
 
     /** The last sample with the highest count, both bounds included. */
     int peakIndex(int from, int to) {
-        return startOfDecline(0, from, to);
+        return startOfDecline(/* keysPerMilli= */ 0, from, to);
     }
 
     /**
@@ -111,8 +111,7 @@ final class KeyCountSeries {
     }
 
     /**
-     * The rate, in keys per millisecond, of the normal ups and downs before a sample: the smaller of the 90th-percentile rise and fall,
-     * each measured over several seconds.
+     * The rate of the normal ups and downs before a sample: the smaller of the 90th-percentile rise and fall, each over several seconds.
      */
     double fluctuationRate(int before) {
         double[] rates = IntStream.rangeClosed(Math.max(FLUCTUATION_SAMPLES, before - NOISE_SAMPLES), before)
@@ -195,7 +194,7 @@ final class KeyCountSeries {
     /** Moves the start of a drop back by one sample if the count was changing, since new keys may mask the first deletions. */
     int beforeMaskedDeletions(int start, int minStart) {
         if (start == minStart || millisBetween(start - 1, start + 1) > 2 * MAX_INTERVAL_MILLIS) {
-            return start;
+            return start; // there is no earlier sample, or a gap
         }
         boolean wasConstant = samples.subList(Math.max(minStart, start - 3), start).stream()
                 .allMatch(sample -> sample.keys == keysAt(start));
@@ -219,7 +218,7 @@ final class KeyCountSeries {
         return keysAt(earlier) >= 0.9 * keysAt(later);
     }
 
-    /** Whether the count fell evenly between two samples, and at the same rate before them. */
+    /** Whether the count fell evenly between two samples and before them: each half interval lost the same, within a tenth of the total. */
     boolean continuesDecline(int from, int to) {
         long halfMillis = millisBetween(from, to) / 2;
         long lost = keysAt(from) - keysAt(to);

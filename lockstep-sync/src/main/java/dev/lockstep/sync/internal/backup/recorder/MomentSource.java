@@ -46,16 +46,16 @@ final class MomentSource implements AutoCloseable {
     /** How far this machine's clock is ahead of each primary's, as far as its replies have shown. */
     private final Map<NodeAddress, Duration> skewByNode = new HashMap<>();
 
-    /** The time in the last reply that {@link #parseSample} has read; null if that server reports none. */
+    /** The last primary's own time in the latest query; null if that server reports none. */
     private @Nullable Instant serverTime;
 
     /** How long the latest capture took. */
     private Duration lastLatency = Duration.ZERO;
 
-    /** When the last primary ran the latest query. */
+    /** When the last primary ran the latest query, by this machine's clock. That is the time of the moment. */
     private Instant sampledAt = Instant.MIN;
 
-    /** The part of {@code lastLatency} that precedes {@code sampledAt}. */
+    /** The time from the start of the latest capture to {@code sampledAt}. The schedule sends the next query about that much early. */
     private Duration lastSampleDelay = Duration.ZERO;
 
     MomentSource(ServerAccess source, Clock clock) {
@@ -104,9 +104,9 @@ final class MomentSource implements AutoCloseable {
     }
 
     /**
-     * Queries all primaries. A migrating key would be missed if its new node were sampled before the move, and its old node after it. So
-     * during a migration without a pause, this method queries twice, and uses the second sample of each primary that received keys in
-     * between.
+     * Captures a moment, while writes are paused unless {@code pauseMillis} is 0. A migrating key would be missed if its new node were
+     * sampled before the move, and its old node after it. So during a migration without a pause, this queries twice, and merges the
+     * samples.
      */
     private RecordedMoment capture(int pauseMillis) throws RetryLaterException, InterruptedException {
         List<ServerConnection> primaries = primaries();
@@ -129,6 +129,7 @@ final class MomentSource implements AutoCloseable {
         throw new RetryLaterException("slots were migrating back and forth, or a slot had no reachable primary");
     }
 
+    /** Sends the pause, if any, and the query to all primaries before it awaits a reply. Sets {@code sampledAt} and {@code serverTime}. */
     private List<PrimarySample> queryAll(List<ServerConnection> primaries, int pauseMillis)
             throws RetryLaterException, InterruptedException {
         Instant sentAt = clock.instant();
@@ -150,7 +151,7 @@ final class MomentSource implements AutoCloseable {
                 replies.add(primaries.get(i).await(queryReplies.get(i), sharded ? RespCommand.EXEC : RespCommand.INFO));
             }
         } catch (RetryLaterException e) {
-            close();
+            nodes.close(); // the next moment opens the connections again
             throw e;
         }
         Instant receivedAt = clock.instant();
@@ -158,17 +159,23 @@ final class MomentSource implements AutoCloseable {
         List<PrimarySample> samples = new ArrayList<>();
         for (int i = 0; i < replies.size(); i++) {
             Reply reply = replies.get(i);
-            samples.add(parseSample(sharded ? reply.elements() : List.of(reply)));
+            List<Reply> parts = sharded ? reply.elements() : List.of(reply);
+            samples.add(parseSample(parts));
+            long micros = parts.getFirst().info().number("server_time_usec", -1);
+            serverTime = micros < 0 ? null : Instant.EPOCH.plus(micros, ChronoUnit.MICROS);
             Instant time = serverTime == null
                     ? receivedAt
-                    : toLocalTime(primaries.get(i).node(), serverTime, sentAt, receivedAt);
+                    : convertAndUpdateSkew(primaries.get(i).node(), serverTime, sentAt, receivedAt);
             sampledAt = time.isAfter(sampledAt) ? time : sampledAt;
         }
         return samples;
     }
 
-    /** A reply may wait on a slow link, so only the primary's clock dates it. Its skew is corrected until the time fits the request. */
-    private Instant toLocalTime(NodeAddress node, Instant nodeTime, Instant sentAt, Instant receivedAt) {
+    /**
+     * Converts a primary's time of the query to this machine's clock; the time of the reply would be too late on a slow link. The query ran
+     * between request and reply, so the result is clamped to that range, and the primary's skew is adjusted to match.
+     */
+    private Instant convertAndUpdateSkew(NodeAddress node, Instant nodeTime, Instant sentAt, Instant receivedAt) {
         Instant estimate = nodeTime.plus(skewByNode.getOrDefault(node, Duration.ZERO));
         Instant time = Collections.min(List.of(receivedAt, Collections.max(List.of(sentAt, estimate))));
         skewByNode.put(node, Duration.between(nodeTime, time));
@@ -196,8 +203,6 @@ final class MomentSource implements AutoCloseable {
         if (info.number("loading", 0) == 1) {
             throw new RetryLaterException("a primary was loading its dataset");
         }
-        long micros = info.number("server_time_usec", -1);
-        serverTime = micros < 0 ? null : Instant.EPOCH.plus(micros, ChronoUnit.MICROS);
         Map<String, Long> calls =
                 CommandStats.calls(sharded ? String.valueOf(replies.get(2).string()) : "");
         return new PrimarySample(
@@ -223,7 +228,6 @@ final class MomentSource implements AutoCloseable {
         return nodes.connectionTo(primaries);
     }
 
-    /** The next moment opens the connections again. */
     @Override
     public void close() {
         nodes.close();

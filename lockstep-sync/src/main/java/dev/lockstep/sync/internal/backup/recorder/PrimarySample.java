@@ -59,11 +59,12 @@ record PrimarySample(Position position, long keyCount, String clusterNodes, long
         return chosen;
     }
 
-    /** Returns null if a node that was not sampled has a slot, or some of its keys. */
+    /** Combines the samples, giving each shard its owned and its importing slots. Returns null if an unsampled node has keys of a slot. */
     static @Nullable RecordedMoment toMoment(Instant time, List<PrimarySample> samples) {
         List<SlotView> views = samples.stream()
                 .map(sample -> SlotView.parse(sample.clusterNodes))
                 .toList();
+        // First find the slots in which each node may have keys. A sender may see a migration before its receiver does.
         Map<String, BitSet> slotsByNodeId = new HashMap<>();
         views.forEach(view -> slotsByNodeId.put(view.id(), view.ownedOrImporting()));
         BitSet uncoveredSlots = new BitSet();
@@ -78,6 +79,7 @@ record PrimarySample(Position position, long keyCount, String clusterNodes, long
                 }
             }
         }
+        // Then split those into owned and incoming slots. A node with neither is no shard of the moment.
         List<RecordedMoment.ShardState> shards = new ArrayList<>();
         for (int i = 0; i < views.size(); i++) {
             PrimarySample sample = samples.get(i);
@@ -96,8 +98,8 @@ record PrimarySample(Position position, long keyCount, String clusterNodes, long
     }
 
     /**
-     * At the end of an atomic migration both primaries claim the slots, until the former owner learns of it. The new owner has all their
-     * keys, and the higher configuration epoch.
+     * Drops the slots that another primary also claims with a higher configuration epoch. That happens at the end of an atomic migration,
+     * until the former owner learns of it; the new owner has all the keys. A slot that still migrates key by key is kept.
      */
     private static BitSet withoutHandedOver(
             BitSet claimed, int index, List<PrimarySample> samples, List<SlotView> views) {

@@ -29,7 +29,7 @@ final class RecorderGroup {
 
     /** The recorder of one shard, and its successor while a new snapshot arrives. */
     private static final class Recording {
-        final int shardNumber;
+        final int shardNumber; // the N of the folder shard-N
         ShardRecorder current;
         /** Whether a successor with a new snapshot has taken over at least once. */
         boolean renewed;
@@ -58,10 +58,7 @@ final class RecorderGroup {
         this.sources = sources;
     }
 
-    /**
-     * Whether the shard needs a recorder. A reachable primary without slots does, since a migration gives it keys before it owns their
-     * slot.
-     */
+    /** Whether the shard needs a recorder. A primary without slots does too, since a migration gives it keys before it owns their slot. */
     static boolean mayHaveKeys(Shard shard) {
         Node primary = shard.primary();
         return !shard.slots().isEmpty() || (primary != null && primary.reachable());
@@ -77,6 +74,7 @@ final class RecorderGroup {
                 stopAndJoin(ended.recorders().toList());
             }
         }
+        // Resume runs first, so that no new recording takes the shard number of a run that can be resumed.
         withKeys.forEach(shard -> resumeRunIfPossible(shard, backup));
         for (Shard shard : withKeys) {
             Recording recording = recordingsByShard.get(shard.name());
@@ -85,7 +83,8 @@ final class RecorderGroup {
                         .filter(this::isShardNumberFree)
                         .findFirst()
                         .orElseThrow();
-                recordingsByShard.put(shard.name(), new Recording(shardNumber, start(shard, shardNumber, null)));
+                ShardRecorder recorder = start(shard, shardNumber, /* run= */ null);
+                recordingsByShard.put(shard.name(), new Recording(shardNumber, recorder));
             } else {
                 renewSnapshotIfDue(shard, recording, backup);
             }
@@ -113,19 +112,19 @@ final class RecorderGroup {
         Path run = recording.current.runFolder();
         boolean isBroken = run != null && backup.isRunBroken(run);
         Instant now = context.clock().instant();
-        // An unknown command may be a renamed command that no other server can replay. A new snapshot contains its
-        // effect instead.
+        // An unknown command may be a renamed one, which other servers cannot replay. A new snapshot has its effect.
         boolean needsRepair = isBroken
                 || recording.current.hasUnknownCommand()
                 || (run != null && backup.unreadableSnapshots().containsKey(recording.shardNumber));
         boolean isDue = recording.current.isSnapshotDue() || (needsRepair && now.isAfter(recording.nextRepairAt));
+        // Switch once the runs overlap. A broken run is of no use, so the successor then only needs its snapshot.
         if (next != null && (recording.current.isReplacedBy(next) || (isBroken && next.runFolder() != null))) {
             stopAndJoin(List.of(recording.current));
             recording.current = next;
             recording.next = null;
             recording.renewed = true;
         } else if (isDue && recordingsByShard.values().stream().allMatch(other -> other.next == null)) {
-            recording.next = start(shard, recording.shardNumber, null);
+            recording.next = start(shard, recording.shardNumber, /* run= */ null);
             recording.nextRepairAt = needsRepair ? now.plus(MIN_REPAIR_INTERVAL) : recording.nextRepairAt;
         }
     }

@@ -47,8 +47,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Backs up one shard over one PSYNC connection. The connection fills a spool, from which the recorder writes a run. Each full
- * resynchronization begins a new {@link Generation} in the spool, which becomes a new run. The recorder has its own thread, and retries
- * after every failure.
+ * resynchronization begins a new {@link Generation} in the spool: a snapshot and its stream, which become a new run.
+ *
+ * <p>The recorder has its own thread, which publishes its state in volatile fields for the supervisor. It retries after every failure: by
+ * resuming the run in {@code runFolder}, or with a new snapshot if that is null.
  */
 final class ShardRecorder {
 
@@ -82,7 +84,9 @@ final class ShardRecorder {
     private final String shardName;
     private final BiFunction<Spool, SourceListener, PsyncSource> sourceFactory;
     private final BooleanSupplier hasSlots;
+    /** Samples the primary's clock and offset. Its timeline tells when the primary ran the write at an offset. */
     private final PrimaryPoller poller;
+
     private final Thread thread =
             Thread.ofPlatform().daemon().name("lockstep-recorder").unstarted(this::runLoop);
     private volatile @Nullable Path runFolder;
@@ -103,10 +107,7 @@ final class ShardRecorder {
     /** The retry delay when the next attempt needs a snapshot. It doubles with each snapshot, and is reset after a minute of streaming. */
     private Duration snapshotBackoff = RETRY_DELAY;
 
-    /**
-     * @param runFolder the run to resume; null to start with a snapshot
-     * @param poller closed when the recorder ends
-     */
+    /** @param poller closed when the recorder ends */
     ShardRecorder(
             Context context,
             int shard,
@@ -191,8 +192,7 @@ final class ShardRecorder {
                 try {
                     connectAndRecord();
                 } catch (OutOfMemoryError e) {
-                    // The same command would be sent again. A snapshot skips past it, and its values need not fit into
-                    // the heap.
+                    // A resumed run would get the same command again. A snapshot has its effect, and needs little heap.
                     abandonRun("is taking a new snapshot, because a command does not fit in the heap. Increase the"
                             + " Java heap with -Xmx");
                 } catch (UnreadableDataException e) {
@@ -225,7 +225,7 @@ final class ShardRecorder {
         Thread.sleep(snapshotBackoff);
     }
 
-    /** Waits for at most the longest backoff, since the next snapshot may be smaller. */
+    /** Waits until 1 MiB more than this is free, but at most for the longest backoff, since the next snapshot may be smaller. */
     private void awaitFreeSpaceAbove(long bytes) throws InterruptedException {
         for (long left = MAX_SNAPSHOT_BACKOFF.minus(snapshotBackoff).dividedBy(RETRY_DELAY);
                 left > 0 && !stopped && freeBytes() <= bytes + (1 << 20);
@@ -243,9 +243,8 @@ final class ShardRecorder {
         context.warnings.accept("The backup of shard " + shardName + " " + problem);
     }
 
-    private void connectAndRecord() throws IOException, RetryLaterException, InterruptedException {
-        Path folder = context.archive.createSpoolFolder();
-        SourceListener listener = new SourceListener() {
+    private SourceListener newWarningListener() {
+        return new SourceListener() {
             @Override
             public void onRefused(Message reason) {
                 if (hasSlots.getAsBoolean()) { // otherwise its node may just have joined another shard
@@ -269,8 +268,13 @@ final class ShardRecorder {
                 onRefused(reason);
             }
         };
+    }
+
+    /** Resumes the run, if there is one, and then writes a new run for each snapshot that the source sends, until it is stopped. */
+    private void connectAndRecord() throws IOException, RetryLaterException, InterruptedException {
+        Path folder = context.archive.createSpoolFolder();
         try (Spool spool = Spool.open(folder, SPOOL_LIMITS);
-                PsyncSource source = sourceFactory.apply(spool, listener)) {
+                PsyncSource source = sourceFactory.apply(spool, newWarningListener())) {
             Path runToResume = runFolder;
             if (runToResume == null) {
                 source.start();
@@ -305,6 +309,7 @@ final class ShardRecorder {
         }
     }
 
+    /** Forgets the previous run, and waits until a snapshot begins to arrive. */
     private Generation awaitSnapshot(Spool spool, PsyncSource source) throws RetryLaterException, InterruptedException {
         runFolder = null;
         snapshotDue = false;
@@ -351,6 +356,7 @@ final class ShardRecorder {
         try {
             StreamStart from = writer.endPosition();
             SnapshotBytes snapshot = generation.snapshot();
+            // Follows atomic slot imports, to throw SlotsMovedException if one makes the stream's database ambiguous.
             OpenImports imports = new OpenImports(
                     snapshot == null ? List.of() : RdbSplitter.factsOf(snapshot).slotImports(), from.database());
             generation.releaseSnapshot();
@@ -359,11 +365,13 @@ final class ShardRecorder {
             Instant startedAt = context.clock.instant();
             boolean hasEnded = false;
             while (!hasEnded && !stopped) {
+                // Check this before reading: once a newer generation exists, this one gets no more data.
                 boolean hasNewerGeneration = spool.current() != generation;
                 boolean hasReadAll = appendUntilCommitDue(stream, writer, generation, imports);
                 hasEnded = hasNewerGeneration && hasReadAll;
                 Instant now = context.clock.instant();
                 writer.commit(now, rotationRequested.getAndSet(false));
+                // Publish the new state, and free what the run now has on disk.
                 streaming = source.state() instanceof SourceState.Streaming state && state.generation() == generation;
                 snapshotDue = writer.isSnapshotDue(context.snapshotInterval, now);
                 endOffset = writer.endPosition().offset();
@@ -373,12 +381,11 @@ final class ShardRecorder {
                 throwIfStopped(source);
             }
             writer.finish(context.clock.instant());
-            if (!stopped) { // else the source still writes to it
+            if (!stopped) { // after a stop, the connection still writes to the generation
                 generation.discard("its run has ended");
             }
         } catch (SlotsMovedException | StreamStopsException e) {
-            // The stream cannot be followed past this point. Clearing runFolder makes the next attempt take a
-            // snapshot.
+            // The stream cannot be followed past this point, so the next attempt takes a snapshot.
             writer.finish(context.clock.instant());
             runFolder = null;
             snapshotBackoff = Collections.min(List.of(snapshotBackoff, MAX_BACKOFF_DURING_MIGRATION));
@@ -399,7 +406,7 @@ final class ShardRecorder {
             atEnd = next == null;
             if (next != null) {
                 imports.checkDatabase(next);
-                ReplicationUnit unit = inspect(next, writer, imports);
+                ReplicationUnit unit = reportAndResolve(next, writer, imports);
                 writer.setReplicationId(generation.replicationIdAt(unit.endOffset()));
                 writer.append(unit, i -> storedForm(unit, i, generation));
             }
@@ -412,7 +419,7 @@ final class ShardRecorder {
     }
 
     /** Reports the unit's flushes and slot imports, and returns it with renamed commands under their standard names. */
-    private ReplicationUnit inspect(ReplicationUnit next, RunWriter writer, OpenImports imports)
+    private ReplicationUnit reportAndResolve(ReplicationUnit next, RunWriter writer, OpenImports imports)
             throws InterruptedException {
         ReplicationUnit unit = next;
         for (int i = 0; i < unit.commandCount(); i++) {
@@ -431,8 +438,7 @@ final class ShardRecorder {
                 imports.apply(event);
             }
 
-            // A restore into the source deletes its temporary (staging) keys with UNLINK. That must not be mistaken
-            // for a key loss.
+            // A restore into the source deletes its temporary keys with UNLINK, which must not count as a key loss.
             if (command == ReplicatedCommand.UNLINK
                     && Staging.kindOf(unit.command(i).bytes(1)) != null) {
                 context.incidents.onStagingKeyDeleted(executedAt(unit));
@@ -488,6 +494,7 @@ final class ShardRecorder {
         };
     }
 
+    /** Disabling interrupts throws if {@link #stop} has just interrupted the thread. */
     private synchronized void setInterruptible(boolean enabled) throws InterruptedException {
         interruptible = enabled;
         if (!enabled && Thread.interrupted()) {

@@ -19,7 +19,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class StalenessMonitor implements AutoCloseable {
 
+    /** Notices that the application uses another primary than the one that is backed up. */
     private final AbandonmentWatcher abandonment;
+
     private final StoppedCopyDetector stoppedCopyDetector;
     private final ClosedSourceDetector closedSourceDetector;
     private final Path folder;
@@ -28,7 +30,7 @@ final class StalenessMonitor implements AutoCloseable {
     /** Separate from the supervisor's warnings, where a persistent warning means that the backup is stalled. */
     private final BackupWarnings warnings;
 
-    /** Since when the source is known not to be stale; null while it is or may be. */
+    /** Since when the source is known not to be stale: MIN if it has never been in doubt, and null while it is or may be stale. */
     private @Nullable Instant freshSince = Instant.MIN;
 
     StalenessMonitor(ServerAccess source, Path folder, BackupListener listener, LongSupplier nanoClock) {
@@ -45,7 +47,7 @@ final class StalenessMonitor implements AutoCloseable {
      *
      * @param latestRestorable the latest restorable time recorded by this process; null if there is none yet
      * @param replacedReason null unless another server has replaced the source
-     * @return false if the verdict is still pending
+     * @return false while a sync may be restarting, or no restore point has been recorded since the source became fresh
      */
     boolean update(@Nullable Instant latestRestorable, @Nullable String replacedReason, Instant now)
             throws InterruptedException {
@@ -65,11 +67,11 @@ final class StalenessMonitor implements AutoCloseable {
                 return true;
             }
             // A running sync renews a lease in its target. If that lease has only just gone missing, the sync may be
-            // restarting, so the verdict is pending. If the source has not responded, the marker stays as it is.
-            boolean isPending = stoppedCopyDetector.isLeaseMissing();
-            if (isPending || !stoppedCopyDetector.hasResponded()) {
+            // restarting. In that case, or if the source has not responded, the marker stays as it is.
+            boolean mayBeRestarting = stoppedCopyDetector.isLeaseMissing();
+            if (mayBeRestarting || !stoppedCopyDetector.hasResponded()) {
                 freshSince = null;
-                return !isPending;
+                return !mayBeRestarting;
             }
             freshSince = freshSince == null || freshSince.isAfter(now) ? now : freshSince;
             if (latestRestorable == null || !latestRestorable.isAfter(freshSince)) {

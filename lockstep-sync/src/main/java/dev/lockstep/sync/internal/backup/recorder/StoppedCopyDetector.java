@@ -60,10 +60,12 @@ final class StoppedCopyDetector implements AutoCloseable {
     private final ServerAccess source;
     private final SourceNodes nodes;
     private final Consumer<String> events;
+    /** The writers that have lost their lease and are not stable yet, by the message that tells the user about them. */
     private final Map<String, Downtime> downtimeByDescription = new LinkedHashMap<>();
+
     private Instant polledAt = Instant.EPOCH;
     private Duration interval = Duration.ZERO;
-    private boolean lastPollSucceeded;
+    private boolean hasResponded;
     private boolean refused;
     private boolean wasSyncTarget;
 
@@ -110,14 +112,14 @@ final class StoppedCopyDetector implements AutoCloseable {
             List<CopyLiveness.Writer> writers = shards.isEmpty()
                     ? List.of()
                     : CopyLiveness.read(nodes.connectionTo(shards.getFirst().name()));
-            lastPollSucceeded = !shards.isEmpty();
-            interval = writers.isEmpty() ? IDLE_INTERVAL : Duration.ZERO;
+            hasResponded = !shards.isEmpty();
+            interval = writers.isEmpty() ? IDLE_INTERVAL : Duration.ZERO; // zero polls at each call
             refused = false;
             wasSyncTarget = !writers.isEmpty();
             update(writers, elapsed);
         } catch (RetryLaterException e) { // a sync cannot renew its lease now either, so its grace period restarts
             nodes.close();
-            lastPollSucceeded = false;
+            hasResponded = false;
             interval = Duration.ZERO;
             downtimeByDescription.clear();
         } catch (OperatorNeededException e) {
@@ -127,7 +129,7 @@ final class StoppedCopyDetector implements AutoCloseable {
                                 + " and stops, the backup will go stale without a warning. Cause: "
                                 + e.getMessage());
             }
-            lastPollSucceeded = true;
+            hasResponded = true;
             refused = true;
             interval = wasSyncTarget ? IDLE_INTERVAL : REFUSED_INTERVAL;
         }
@@ -149,7 +151,7 @@ final class StoppedCopyDetector implements AutoCloseable {
     }
 
     boolean hasResponded() {
-        return lastPollSucceeded;
+        return hasResponded;
     }
 
     @Override
