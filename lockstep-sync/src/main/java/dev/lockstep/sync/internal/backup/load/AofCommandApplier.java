@@ -28,20 +28,19 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Replays the commands of an AOF file into the target. In a dry run, it passes them to a {@code DryRunSink} for checking instead. Confined
- * to one thread.
+ * Replays the commands of an AOF file into the target, or in a dry run passes them to a {@code DryRunSink}. It needs no transactions or
+ * checkpoints: no application reads these keys yet, and after a failure the caller loads all files again. Confined to one thread.
  */
 final class AofCommandApplier implements AutoCloseable {
-
-    /* No application reads these keys yet, and after a failure the caller loads all files again. So this class needs no transactions
-     * and no checkpoints. */
 
     private final TargetNodes primaries;
     /** Filters and maps a command's keys, and splits the command into steps that either stay within slots or cross them. */
     private final FilePlanner planner;
 
     private final CrossSlotApplier crossSlotApplier;
+    /** Rewrites commands that would block the target on a large value, such as DEL to UNLINK, or a large RESTORE to pieces. */
     private final NonBlockingRewriter rewriter;
+
     private final @Nullable DryRunSink dryRunSink;
     /** Whether a missing key is tolerated, because the target may have evicted it. */
     private final boolean ignoresMissingKeys;
@@ -68,7 +67,8 @@ final class AofCommandApplier implements AutoCloseable {
         this.rewriter = new NonBlockingRewriter(
                 primaries, target.selection(), target.targetAccess(), target.warnings(), this::flushAndAwait);
         rewriter.setAdmission(memoryGuard);
-        this.crossSlotApplier = new CrossSlotApplier(primaries, SlotSets::all, target.selection(), () -> {});
+        this.crossSlotApplier =
+                new CrossSlotApplier(primaries, SlotSets::all, target.selection(), /* onLibraryChange= */ () -> {});
     }
 
     /** Sets the receiver for the progress of a RESTORE that goes in pieces. */
@@ -76,12 +76,7 @@ final class AofCommandApplier implements AutoCloseable {
         rewriter.setValueProgress(progress);
     }
 
-    /**
-     * Applies one command of a unit.
-     *
-     * @param nameAtTarget the command's name if the target has renamed it; otherwise null
-     * @throws OperatorNeededException if the target cannot reproduce the command
-     */
+    /** Applies one command of a unit. {@code nameAtTarget} is the command's name if the target has renamed it, and otherwise null. */
     void apply(ReplicationUnit unit, int index, byte @Nullable [] nameAtTarget)
             throws RetryLaterException, InterruptedException {
         commandOffset = unit.startOffset();
@@ -149,7 +144,7 @@ final class AofCommandApplier implements AutoCloseable {
 
     private void writeRewritten(int slot, List<TargetCommand> commands)
             throws RetryLaterException, InterruptedException {
-        rewriter.rewrite(Map.of(slot, commands), _ -> false, bySlot -> {
+        rewriter.rewrite(Map.of(slot, commands), /* isApplied= */ _ -> false, bySlot -> {
             for (TargetCommand command : bySlot.getOrDefault(slot, List.of())) {
                 awaitMemoryAndGetWriter(slot, command.database(), command.args())
                         .writeCommand(commandOffset, command.database(), command.args());
@@ -157,6 +152,7 @@ final class AofCommandApplier implements AutoCloseable {
         });
     }
 
+    /** Sends a command unchanged. */
     void forward(ReplicationUnit unit, int slot, int database, RespCommand args)
             throws RetryLaterException, InterruptedException {
         if (dryRunSink == null) {
@@ -190,8 +186,8 @@ final class AofCommandApplier implements AutoCloseable {
         TargetNode primary = primaries.nodeOf(slot);
         SnapshotWriter writer = writers.computeIfAbsent(primary, node -> new SnapshotWriter(node, ignoresMissingKeys));
         if (memoryGuard.appliesTo(primary)) {
-            // Charge the command's own size, and then what it allocates beyond that, as COPY or SETRANGE do. The guard
-            // runs the callback before it measures the node's memory.
+            // Charge the command's size, and then what it allocates beyond that, as COPY does. The guard runs the
+            // callback before it measures the node's memory.
             memoryGuard.admitCommand(primary, args, () -> writer.flushAndAwait(commandOffset));
             memoryGuard.admitGrowth(primary, database, args, () -> writer.flushAndAwait(commandOffset));
         }

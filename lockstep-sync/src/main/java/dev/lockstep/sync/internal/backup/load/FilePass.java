@@ -34,8 +34,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One pass over a server's RDB and AOF files: either a dry run that checks them against the target, or the actual load. Confined to one
- * thread.
+ * One pass over a server's RDB and AOF files: a dry run that checks them against the target, or the actual load. Confined to one thread.
  */
 final class FilePass {
 
@@ -129,7 +128,7 @@ final class FilePass {
                 applier.setValueProgress(fraction -> {
                     long position = unit.startOffset() + (long) (fraction * (unit.endOffset() - unit.startOffset()));
                     if (position > reportedPosition) {
-                        progress.advanceWithinValue(newBytesUpTo(position));
+                        progress.advanceWithinValue(moveReportedPositionTo(position));
                     }
                 });
                 try {
@@ -150,13 +149,14 @@ final class FilePass {
         expiries.recordFieldTimes(planner.wroteProvisionalFieldTimes());
     }
 
-    private long newBytesUpTo(long position) {
+    /** Returns by how many bytes it has advanced. It never moves back. */
+    private long moveReportedPositionTo(long position) {
         long bytes = Math.max(0, position - reportedPosition);
         reportedPosition += bytes;
         return bytes;
     }
 
-    /** Such a command would cost a scan of the target, and remove nothing. */
+    /** Whether this is a TRIMSLOTS for none of the server's loaded slots. It would cost a scan of the target, and remove nothing. */
     private static boolean trimsOnlyOtherSlots(RespCommand args, @Nullable BitSet slots) {
         return slots != null
                 && args.argEquals(0, "TRIMSLOTS")
@@ -179,27 +179,25 @@ final class FilePass {
                 && FilePlanner.readsCopyTempKey(command)) {
             throw new TempKeysNeededException();
         }
-        // FUNCTION commands, SWAPDB, scripts and module commands have special handlers. Any other command is applied
-        // under the name by which the target knows it (null for its standard name).
+        // FUNCTION commands, SWAPDB, scripts and module commands have special handlers.
         if (!libraries.tryApply(command)
                 && !trySwapStagedKeys(command, applier)
                 && !forwarder.tryForward(resolvedUnit, index)) {
-            applier.apply(
-                    resolvedUnit,
-                    index,
-                    resolved == original ? targetCommandNames.get(command.name()) : original.bytes(0));
+            // If the file has a command under a secret name, the resolver has found that the target knows that name.
+            byte[] nameAtTarget = resolved == original ? targetCommandNames.get(command.name()) : original.bytes(0);
+            applier.apply(resolvedUnit, index, nameAtTarget);
         }
     }
 
-    /** Outside database 0, a load of all keys takes a copy's temporary keys like any others. */
+    /** Whether a copy's temporary keys are left out of this database. Outside database 0, a load of all keys takes them like any others. */
     private boolean skipsTempKeys(int database) {
         return database == 0
                 || (!target.selection().isAll() && target.selection().hasSourceDatabase(database));
     }
 
     /**
-     * A load normally builds its keys under temporary (staged) names. This emulates SWAPDB on the staged keys only,
-     * since the real command would also swap the target's existing keys. Returns whether it handled the command.
+     * Emulates SWAPDB on the staged keys only, since the real command would also swap the existing keys of the target. Returns false, and
+     * leaves the command to the planner, if keys are not staged, other servers hold some of them, or the databases are equal or invalid.
      */
     private boolean trySwapStagedKeys(RespCommand command, AofCommandApplier applier)
             throws RetryLaterException, InterruptedException {
@@ -262,7 +260,7 @@ final class FilePass {
             if (dryRun != null) {
                 copier.enableDryRun(dryRun);
             }
-            copier.run(0, this);
+            copier.run(/* resumePosition= */ 0, this);
             if (dryRun != null) {
                 dryRun.memory().addSourceUsedBytes(copier.facts().number("used-mem", 0));
             }
@@ -297,13 +295,13 @@ final class FilePass {
 
         @Override
         public void onAcknowledged(long position) throws RetryLaterException, InterruptedException {
-            progress.advance(newBytesUpTo(position));
+            progress.advance(moveReportedPositionTo(position));
         }
 
         @Override
         public void onValueSent(long start, long end, double fraction)
                 throws RetryLaterException, InterruptedException {
-            progress.advanceWithinValue(newBytesUpTo(start + (long) ((end - start) * fraction)));
+            progress.advanceWithinValue(moveReportedPositionTo(start + (long) ((end - start) * fraction)));
         }
     }
 }

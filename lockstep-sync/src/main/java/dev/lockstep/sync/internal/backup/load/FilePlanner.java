@@ -85,11 +85,7 @@ public final class FilePlanner {
         return wroteProvisionalFieldTimes;
     }
 
-    /**
-     * Plans one command of a unit, and discards the result.
-     *
-     * @throws OperatorNeededException if the target cannot reproduce the command
-     */
+    /** Plans one command of a unit only to throw {@link OperatorNeededException} if the target cannot reproduce it. */
     public void check(ReplicationUnit unit, int index) throws RetryLaterException, InterruptedException {
         for (ApplyPlan.Step step : plan(unit, index, /* isRenamed= */ false).steps()) {
             if (step instanceof ApplyPlan.Step.SlotLocal local) {
@@ -110,8 +106,8 @@ public final class FilePlanner {
         ReplicatedCommand renamed = isRenamed ? ReplicatedCommand.of(unit.command(index)) : null;
         ApplyPlanner chosen =
                 renamed == null ? planner : plannersForRenamed.computeIfAbsent(renamed, this::plannerSupporting);
-        // The lambda is the handler for unknown commands, and handles none.
-        return chosen.plan(UnitMapping.map(unit.withOnlyCommand(index), selection), (_, _) -> false);
+        ReplicationUnit mapped = UnitMapping.map(unit.withOnlyCommand(index), selection);
+        return chosen.plan(mapped, /* unknownCommands= */ (_, _) -> false);
     }
 
     /** A planner for a target that has this command, although under another name. */
@@ -121,7 +117,9 @@ public final class FilePlanner {
         return newPlanner(new TargetCapabilities(capabilities.sharded(), capabilities.databaseCount(), unsupported));
     }
 
-    /** A planned command with provisional expiry times. */
+    /**
+     * Returns a planned command with provisional expiry times, and notes for {@link #wroteProvisionalFieldTimes} if hash fields got any.
+     */
     @SuppressWarnings("ReferenceEquality")
     RespCommand withProvisionalTimes(RespCommand args) {
         ReplicatedCommand command = ReplicatedCommand.of(args);
@@ -129,6 +127,7 @@ public final class FilePlanner {
             return args;
         }
         boolean setsFieldExpiry = command == ReplicatedCommand.HPEXPIREAT || command == ReplicatedCommand.HSETEX;
+        // If the files' server was the target of a copy, its keys may expire late by a grace period, which is removed.
         RespCommand rewritten = CommandExpiry.mapExpiry(
                 command,
                 args,

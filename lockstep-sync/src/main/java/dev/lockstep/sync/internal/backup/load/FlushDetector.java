@@ -46,10 +46,7 @@ final class FlushDetector {
         }
     }
 
-    /**
-     * Records the baseline, and writes {@link ReplicaWait}'s marker keys in database 0. Their absence later shows that a FLUSHDB hit that
-     * database.
-     */
+    /** Records the baseline, and writes a marker key to database 0 of each primary. If it vanishes, a FLUSHDB has hit that database. */
     void beginAttempt(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         recordBaseline(primaries);
         ReplicaWait.create(primaries);
@@ -72,7 +69,7 @@ final class FlushDetector {
         }
     }
 
-    /** Whether a FLUSHDB has hit a node's database 0, so that its marker key is gone. */
+    /** Whether a FLUSHDB has surely removed loaded keys. The counter names no database, so that is known only for database 0. */
     private boolean hasLostDatabaseZero(TargetNodes primaries, NodeAddress address)
             throws RetryLaterException, InterruptedException {
         TargetNode node = primaries.all().stream()
@@ -80,10 +77,10 @@ final class FlushDetector {
                 .findFirst()
                 .orElseThrow();
         if (targetAccess.databaseCount() == 1) {
-            return true;
+            return true; // there is no other database
         }
         if (!targetAccess.selection().hasDatabase(0)) {
-            return false;
+            return false; // the load has no keys there
         }
         String marker = targetAccess.metadataKeys().waitMarkerKey(primaries.anySlotOf(node));
         return node.connection().call("GET", marker).bytes() == null;

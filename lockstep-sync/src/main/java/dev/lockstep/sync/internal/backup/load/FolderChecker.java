@@ -72,7 +72,7 @@ public final class FolderChecker {
     /** Returns the point in time that a restore without salvage would choose; empty if the restore would refuse the backup. */
     private Optional<RestorePoint> findLatestRestorePoint(BackupFolder backup) {
         try {
-            RestorePoint latest = new MomentSelector(backup, false).latestForCheck();
+            RestorePoint latest = new MomentSelector(backup, /* allowsSalvage= */ false).latestForCheck();
             latest.warnings().forEach(reporter::warn);
             KnownLosses.describe(backup).ifPresent(reporter::warn);
             return Optional.of(latest);

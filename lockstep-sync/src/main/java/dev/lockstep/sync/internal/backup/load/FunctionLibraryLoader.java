@@ -57,7 +57,8 @@ final class FunctionLibraryLoader {
 
     /**
      * Decides which libraries to load, and with which FUNCTION RESTORE policy. KEEP adds only the missing libraries. FAIL does so too, but
-     * refuses a target that has other code under one of their names. The other policies replace all libraries of the target.
+     * refuses other code under the same name. The other policies replace all libraries. A filtered load adds them only to a target with
+     * none.
      *
      * @param librariesByServer for each server, the libraries that exist at the end of its files
      * @throws OperatorNeededException if the target will refuse the libraries
@@ -97,7 +98,7 @@ final class FunctionLibraryLoader {
     private void selectAllLibraries(
             TargetNodes primaries, @Nullable Map<String, byte[]> atTarget, List<Map<String, byte[]>> librariesByServer)
             throws RetryLaterException, InterruptedException {
-        Map<String, byte[]> targetLibraries = new LinkedHashMap<>(atTarget == null ? Map.of() : atTarget);
+        Map<String, byte[]> targetLibraries = atTarget == null ? Map.of() : atTarget;
         boolean replacesAll = existing != Existing.FAIL;
         if (!replacesAll) {
             requireSameCode(targetLibraries);
@@ -114,11 +115,11 @@ final class FunctionLibraryLoader {
             librariesToLoad = librariesByServer.getFirst();
             error = null;
         }
-        // Keep only the libraries that the files lack. Then decide: an error is fatal unless there is nothing to load.
-        // Without an error, FUNCTION RESTORE is needed only if it adds or removes a library.
-        targetLibraries.keySet().removeAll(librariesToLoad.keySet());
+        // An error is fatal unless there is nothing to load. FUNCTION RESTORE runs only to add or remove a library.
+        Map<String, byte[]> onlyAtTarget = new LinkedHashMap<>(targetLibraries);
+        onlyAtTarget.keySet().removeAll(librariesToLoad.keySet());
         if (error != null && librariesToLoad.isEmpty()) {
-            warnings.accept("Cannot remove the target's function libraries " + names(targetLibraries) + ": " + error
+            warnings.accept("Cannot remove the target's function libraries " + names(onlyAtTarget) + ": " + error
                     + ". They are not in the files, but will remain on the target");
         } else if (error != null) {
             throw new OperatorNeededException(
@@ -128,8 +129,8 @@ final class FunctionLibraryLoader {
                                             + " or use --existing replace to replace all of the target's libraries"
                                     : ". Check that the target's version supports their code, and that the user has"
                                             + " +function|restore"));
-        } else if (replacesAll && !targetLibraries.isEmpty()) {
-            warnings.accept("The target's function libraries " + names(targetLibraries)
+        } else if (replacesAll && !onlyAtTarget.isEmpty()) {
+            warnings.accept("The target's function libraries " + names(onlyAtTarget)
                     + " will be removed, because they are not in the files");
             restorePolicy = RestorePolicy.FLUSH;
         } else if (!librariesToLoad.isEmpty()) {
@@ -189,9 +190,7 @@ final class FunctionLibraryLoader {
         return codes;
     }
 
-    /**
-     * Dry-runs FUNCTION RESTORE of the kept and the added libraries together on each primary. Returns the first permanent error, or null.
-     */
+    /** Dry-runs FUNCTION RESTORE of the kept and the added libraries on each primary. Returns the first permanent error, or null. */
     private @Nullable String findRestoreError(
             TargetNodes primaries, Map<String, byte[]> kept, Map<String, byte[]> added)
             throws RetryLaterException, InterruptedException {
@@ -221,8 +220,7 @@ final class FunctionLibraryLoader {
                 node.call(restoreCommand(librariesToLoad.values(), restorePolicy));
                 continue;
             }
-            // Append them one by one, since an application or an earlier attempt may have loaded a library since the
-            // check.
+            // Append them singly: an application or an earlier attempt may have loaded one since the check.
             for (byte[] code : librariesToLoad.values()) {
                 RespCommand restore = restoreCommand(List.of(code), restorePolicy);
                 node.callInDatabase(0, List.of(restore), error -> error.text().contains("already exists"));

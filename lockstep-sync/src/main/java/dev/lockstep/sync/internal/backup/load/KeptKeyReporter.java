@@ -20,17 +20,12 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 
-/**
- * For {@code --existing keep}: reports the keys that are not loaded because the target already has them, grouped by type. Confined to one
- * thread.
- */
+/** For {@code --existing keep}: reports by type the keys that are not loaded because the target has them. Confined to one thread. */
 final class KeptKeyReporter implements TargetKeyScan.PageHandler {
 
     private static final int NAMES_PER_TYPE = 5;
 
-    /**
-     * The order of the report: the types most often used as queues come first. Unlisted types, such as a module's, precede all of these.
-     */
+    /** The order of the report: the types most often used as queues come first. Unlisted types, such as those of modules, precede these. */
     private static final List<String> TYPE_ORDER =
             List.of("list", "stream", "zset", "set", "hash", "counter", "string");
 
@@ -79,11 +74,7 @@ final class KeptKeyReporter implements TargetKeyScan.PageHandler {
         return "int".equals(encoding.string()) ? "counter" : name;
     }
 
-    /**
-     * Returns the report, or empty if no key was kept.
-     *
-     * @param loaded false after a dry run
-     */
+    /** Returns the report, or empty if no key was kept. {@code loaded} is false after a dry run. */
     Optional<String> summary(boolean loaded) {
         long total = byType.values().stream().mapToLong(group -> group.count).sum();
         if (total == 0) {

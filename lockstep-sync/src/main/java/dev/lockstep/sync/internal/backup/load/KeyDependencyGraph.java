@@ -18,8 +18,8 @@ import java.util.function.ToIntFunction;
  * the number that selects its pass. A key must be replayed in the same pass as its inputs, so this class gives them the same rank.
  */
 final class KeyDependencyGraph {
-    /* The graph has a memory limit. Once it is reached, both keys of each further dependency get rank 0, so they are always replayed. Keys
-     * that get no node are remembered by hash in the bit set "overflowed". */
+    /* The graph has a memory limit. Once it is reached, both keys of each further dependency get rank 0, so that the first pass replays
+     * them. A new key then gets only a throwaway node, and its hash is set in "overflowed", which also means rank 0. */
 
     /** The rank of a key that is not replayed. */
     static final int SKIPPED = Integer.MAX_VALUE;
@@ -115,6 +115,7 @@ final class KeyDependencyGraph {
                 pending.add(node);
             }
         });
+        // Walk from the replayed keys through their inputs, and unite their sets. A visited node loses its inputs.
         for (Node node = pending.poll(); node != null; node = pending.poll()) {
             for (Node input : node.inputs) {
                 Node root = node.root();

@@ -18,8 +18,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 
 /**
- * For a load from several servers' RDB and AOF files, determines which server holds each key at the end of the files. Confined to one
- * thread.
+ * For a load from several servers, determines which of them holds each key at the end of its files. Confined to one thread.
  *
  * <p>If a key migrated from shard A to shard B, A's AOF deletes it and B's creates it. Replaying A after B would lose the key. Likewise,
  * A's {@code FLUSHALL} must not remove B's keys. So the replay of each server skips the keys that another server holds.

@@ -25,8 +25,8 @@ import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
 
 /**
- * Handles expiry times during a load. Keys and hash fields first get <em>provisional</em> times far in the future, so that they do not
- * expire while later AOF commands still need them. A final scan of the target then sets the real times. Thread-safe.
+ * Maps the expiry times of keys and hash fields to provisional ones, and scans the target at the end to set the real ones. A load of only
+ * snapshots without an "as of" time needs neither step, and writes the real times at once. Thread-safe.
  */
 final class LoadExpiries {
 
@@ -90,13 +90,12 @@ final class LoadExpiries {
     }
 
     /**
-     * Converts a provisional time to the real time. Returns -1 if the time must stay as it is.
+     * Converts a provisional time to the real time, and counts a key that has then expired. Returns -1 if the time must stay as it is.
      *
      * @param finalized the keys and fields that are already converted, but whose real time is so late that it looks provisional. A scan may
      *     return a key twice, and this set prevents a second conversion
      */
-    private long realExpiryMillis(
-            KeyHashSet finalized, ProvisionalTimes times, int database, byte[] name, long timeMillis) {
+    private long convertOnce(KeyHashSet finalized, ProvisionalTimes times, int database, byte[] name, long timeMillis) {
         if (!times.isInProvisionalRange(timeMillis) || finalized.contains(database, ByteBuffer.wrap(name))) {
             return -1;
         }
@@ -115,6 +114,7 @@ final class LoadExpiries {
         return Math.max(1, expireAtMillis);
     }
 
+    /** Call this after each file. The final scan reads the fields of hashes only if some file gave one a provisional time. */
     void recordFieldTimes(boolean wroteProvisional) {
         if (wroteProvisional) {
             hasProvisionalFieldTimes = true;
@@ -131,11 +131,7 @@ final class LoadExpiries {
         shiftMillis = asOfMillis.isPresent() ? Math.max(0, wallClockMillis.getAsLong() - asOfMillis.getAsLong()) : 0;
     }
 
-    /**
-     * Replaces the provisional times of the loaded keys in some slots, and of their fields, with the real ones.
-     *
-     * @param finalized an empty set, used as scratch space
-     */
+    /** Sets the real times of the loaded keys in some slots, and of their fields. {@code finalized} is an empty set for scratch use. */
     void finalizeTimes(
             TargetNodes primaries, BitSet slots, KeySelection selection, KeyHashSet finalized, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
@@ -147,13 +143,12 @@ final class LoadExpiries {
                     (primary, database, page) -> finalizeFields(finalized, primary, database, page)));
         }
         progress.runScan(new TargetSweep(primaries, slots, selection)
-                .expiryScan((database, key, timeMillis) ->
-                        realExpiryMillis(finalized, keyTimes, database, key, timeMillis)));
+                .expiryScan(
+                        (database, key, timeMillis) -> convertOnce(finalized, keyTimes, database, key, timeMillis)));
     }
 
     /**
-     * Sets the real field expiry times in a page of keys. Every hash is checked, since commands may have renamed or copied a hash with
-     * provisional times.
+     * Sets the real field expiry times in every hash of a page, since commands may have renamed or copied a hash with provisional times.
      */
     private void finalizeFields(KeyHashSet finalized, TargetNode primary, int database, List<byte[]> page)
             throws RetryLaterException, InterruptedException {
@@ -172,7 +167,7 @@ final class LoadExpiries {
     @SuppressWarnings("ArrayRecordComponent") // never compared
     private record HashCursor(byte[] key, String cursor) {}
 
-    /** Processes one HSCAN page of each hash, and returns the cursors that have more. */
+    /** Three round trips: scans a page of each hash, reads its fields' times, and sets the real ones. Returns the unfinished cursors. */
     private List<HashCursor> finalizeFieldPages(
             KeyHashSet finalized, ServerConnection node, int database, List<HashCursor> cursors)
             throws RetryLaterException, InterruptedException {
@@ -209,9 +204,8 @@ final class LoadExpiries {
                         .put(name)
                         .array();
                 long provisionalMillis = times.get(field).number(-1);
-                // A negative database number keeps fields apart from keys in the set.
-                long realMillis =
-                        realExpiryMillis(finalized, fieldTimes, -1 - database, keyAndField, provisionalMillis);
+                // In the set, a field is stored under its key and name, in a negative database that no key has.
+                long realMillis = convertOnce(finalized, fieldTimes, -1 - database, keyAndField, provisionalMillis);
                 if (realMillis >= 0) {
                     byte[] time = ascii(realMillis);
                     changes.add(RespCommand.of(ascii("HPEXPIREAT"), key, time, ascii("FIELDS"), ascii("1"), name));

@@ -13,9 +13,7 @@ import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Stream;
 
-/**
- * The RDB and AOF files of a load, grouped by server. They stay open from the integrity check until the load ends. Confined to one thread.
- */
+/** The files of a load, grouped by server. They stay open from the integrity check until the load ends. Confined to one thread. */
 final class LoadFiles implements AutoCloseable {
 
     /** A command is large if it exceeds the heap size divided by this. */

@@ -35,7 +35,14 @@ public record LoadOptions(
     }
 
     private static LoadOptions strict(OptionalLong asOfMillis, boolean isSingleSource) {
-        return new LoadOptions(asOfMillis, isSingleSource, false, false, false, FitRequirement.IF_DELETING, false);
+        return new LoadOptions(
+                asOfMillis,
+                isSingleSource,
+                /* salvages= */ false,
+                /* allowsEviction= */ false,
+                /* ignoresMemory= */ false,
+                FitRequirement.IF_DELETING,
+                /* replaysInPlace= */ false);
     }
 
     public LoadOptions withSalvage(boolean salvage) {

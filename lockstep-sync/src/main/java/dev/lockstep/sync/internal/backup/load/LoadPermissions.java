@@ -43,10 +43,7 @@ final class LoadPermissions {
         }
     }
 
-    /**
-     * Adds a command that the load will send to this node. Commands are probed in batches, so a refusal is thrown by this call or a later
-     * one.
-     */
+    /** Adds a command that the load will send to this node. Commands are probed in batches, so a later call may throw its refusal. */
     void require(TargetNode primary, RespCommand args) throws RetryLaterException, InterruptedException {
         Objects.requireNonNull(nodes.get(primary)).require(args);
     }
@@ -118,7 +115,8 @@ final class LoadPermissions {
             }
             boolean isSelect = name.equals("SELECT");
             boolean isNew = seenCommands.add(isSelect || name.equals("XGROUP") ? name + " " + args.text(1) : name);
-            // Each command is probed once, or at every use if the user has key restrictions.
+            // Each command is probed once (SELECT per database, XGROUP per subcommand), or at every use if the user has
+            // key restrictions. Long arguments are truncated, and each counts with 32 bytes of overhead.
             if (isNew || (!canAccessAllKeys && !isSelect)) {
                 byte[][] truncated = new byte[args.argCount()][];
                 for (int i = 0; i < truncated.length; i++) {

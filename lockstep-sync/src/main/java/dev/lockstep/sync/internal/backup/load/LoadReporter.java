@@ -11,10 +11,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Delivers a load's throttled progress and deduplicated warnings to a {@link LoadListener}. Confined to one thread, except for
- * {@link #warn}.
- */
+/** Delivers throttled progress and deduplicated warnings to a {@link LoadListener}. Confined to one thread, except for {@link #warn}. */
 final class LoadReporter {
 
     private static final Logger LOG = LoggerFactory.getLogger(LoadReporter.class);
@@ -53,9 +50,7 @@ final class LoadReporter {
         reportProgress();
     }
 
-    /**
-     * Adds processed bytes. Returns whether a progress report was due, so that callers can run their own periodic checks at the same rate.
-     */
+    /** Adds processed bytes. Returns whether it has reported progress, so that callers can run their periodic checks at the same rate. */
     boolean advance(long bytes) throws InterruptedException {
         doneBytes += bytes;
         flushWarnings();

@@ -27,8 +27,9 @@ import java.lang.ref.Reference;
 import java.time.Duration;
 
 /**
- * Runs one load of RDB and AOF files into a target: verifies the files, acquires the lease, does a dry run, and loads, with retries. Single
- * use. Confined to one thread.
+ * Runs one load of RDB and AOF files into a target: verifies the files, acquires the lease, does a dry run, and loads. A failover may lose
+ * the target's last writes, and no AOF command may run twice. So a retry does not resume: it removes the loaded keys and loads the files
+ * again. Single use. Confined to one thread.
  *
  * <p>Besides the data, a load writes four kinds of keys for its own use:
  *
@@ -40,12 +41,6 @@ import java.time.Duration;
  * </ul>
  */
 public final class LoadRun {
-    /* A failover may lose the target's last writes, and no AOF command may run twice. So a retry does not resume: it removes the loaded
-     * keys and loads the files again.
-     *
-     * The option --existing says what happens to keys that the target already has: FAIL refuses to load, KEEP adds only the missing keys,
-     * REPLACE deletes the selected keys first, and WIPE deletes all keys first. */
-
     private static final Clocks CLOCKS = new Clocks(System::nanoTime, System::currentTimeMillis);
     private static final int MAX_ATTEMPTS = 3;
     private static final long POLL_MILLIS = 200;
@@ -92,11 +87,7 @@ public final class LoadRun {
         this.loader = new TargetLoader(targetAccess, options, CLOCKS, reporter::warn, files, loadOptions, keptKeys);
     }
 
-    /**
-     * Runs the load.
-     *
-     * @param writesData false to stop after the dry run
-     */
+    /** Runs the load, or only its dry run if {@code writesData} is false. */
     public static LoadResult run(
             LoadSource source,
             Deployment target,
@@ -132,27 +123,9 @@ public final class LoadRun {
             }
             if (!writesData) {
                 keptKeys.summary(/* loaded= */ false).ifPresent(reporter::warn);
-                return files.toResult(0, targetKeyCount);
+                return files.toResult(/* expired= */ 0, targetKeyCount);
             }
-            boolean done = false;
-            try {
-                LoadResult result = loadWithRetries(unfinishedMarker, leaseKeeper);
-                done = true;
-                return result;
-            } catch (TargetFullException e) {
-                if (options.existing == Existing.KEEP) {
-                    throw e;
-                }
-                removeLoaded(unfinishedMarker);
-                throw new SyncException(
-                        e.getMessage()
-                                + ".\nThe keys loaded so far were deleted, so the target has none of the selected keys",
-                        e);
-            } finally {
-                if (targetChanged && !done) {
-                    removeTemporaryKeys(unfinishedMarker);
-                }
-            }
+            return loadOrCleanUp(unfinishedMarker, leaseKeeper);
         } catch (RetryLaterException | OperatorNeededException | TargetRefusedException | TargetFullException e) {
             throw new SyncException(
                     withoutFullStop(e) + ".\n" + (targetChanged ? partialAdvice() : "The target is unchanged"), e);
@@ -161,6 +134,29 @@ public final class LoadRun {
                 reporter.warn(partialAdvice());
             }
             throw e;
+        }
+    }
+
+    private LoadResult loadOrCleanUp(UnfinishedLoadMarker unfinishedMarker, LeaseKeeper leaseKeeper)
+            throws RetryLaterException, InterruptedException {
+        boolean done = false;
+        try {
+            LoadResult result = loadWithRetries(unfinishedMarker, leaseKeeper);
+            done = true;
+            return result;
+        } catch (TargetFullException e) {
+            if (options.existing == Existing.KEEP) {
+                throw e; // the loaded keys cannot be told from the existing ones
+            }
+            removeLoaded(unfinishedMarker);
+            throw new SyncException(
+                    e.getMessage()
+                            + ".\nThe keys loaded so far were deleted, so the target has none of the selected keys",
+                    e);
+        } finally {
+            if (targetChanged && !done) {
+                removeTemporaryKeys(unfinishedMarker);
+            }
         }
     }
 
@@ -185,8 +181,7 @@ public final class LoadRun {
                 }
             }
             try (TargetNodes primaries = targetAccess.connectWithoutLease()) {
-                // Delete only while no other process holds the lease. recordsConnection() leads to the owner of slot
-                // 0, which stores the lease.
+                // Delete only while no other process holds the lease, which is stored on the records connection's node.
                 lease.awaitNoOwner(primaries.recordsConnection());
                 loader.removeStagedKeys(primaries, _ -> lease.awaitNoOwner(primaries.recordsConnection()));
             }
@@ -194,8 +189,7 @@ public final class LoadRun {
     }
 
     /**
-     * Deletes the loaded keys after the target has run out of memory. The partial data is of no use, and would leave the target nearly
-     * full.
+     * Deletes the loaded keys after the target has run out of memory: partial data is of no use, and would leave the target nearly full.
      */
     private void removeLoaded(UnfinishedLoadMarker unfinishedMarker) throws RetryLaterException, InterruptedException {
         try (TargetNodes primaries = targetAccess.connect()) {
@@ -249,16 +243,14 @@ public final class LoadRun {
             existingKeys(primaries).requireNone(ExistingKeys.Operation.LOAD);
         }
         if (options.existing == Existing.KEEP) {
-            // KEEP would preserve the partial data of an earlier unfinished load, so this throws or warns if there was
-            // one.
+            // KEEP would preserve the partial data of an earlier unfinished load, so this throws or warns after one.
             unfinishedMarker.checkForKeep();
         }
         reporter.beginPhase(LoadListener.Phase.CHECK, files.totalBytes());
-        // A load with --existing keep sets no marker.
+        // Leftovers would count against the free memory. A load with KEEP sets no marker, so they are always possible.
         boolean mayHaveLeftovers = options.existing == Existing.KEEP
                 || (unfinishedMarker.existedAtStart() && options.existing != Existing.WIPE);
         if (mayHaveLeftovers && writesData) {
-            // They would count against the free memory.
             loader.removeLeftovers(primaries, progress);
             loader.removeStagedKeys(primaries, progress);
         } else if (mayHaveLeftovers) {
@@ -291,19 +283,8 @@ public final class LoadRun {
                 ProgressSink progress = progressSink(primaries, leaseKeeper);
                 reporter.beginPhase(LoadListener.Phase.LOAD, files.totalBytes());
                 targetChanged = true;
-                new TargetStore(primaries).deleteCopyRecords(); // a stopped copy must not resume on other data
-                if (options.existing == Existing.WIPE) {
-                    existingKeys(primaries).wipe();
-                } else if (options.existing == Existing.REPLACE
-                        || (options.existing == Existing.FAIL && loader.hasWrittenFinalNames())) {
-                    loader.removeSelected(primaries, progress);
-                }
-                if (options.existing != Existing.KEEP) {
-                    unfinishedMarker.set(primaries);
-                }
-                if (attempt > 1 || options.existing != Existing.KEEP) {
-                    loader.removeLeftovers(primaries, progress);
-                }
+                prepareTarget(primaries, unfinishedMarker, /* isRetry= */ attempt > 1, progress);
+                // The loader reports each key that it leaves out because the target has it. Only KEEP permits that.
                 ConcurrentWrites concurrentWrites = new ConcurrentWrites();
                 long expired = loader.load(
                         primaries, options.existing == Existing.KEEP ? keptKeys : concurrentWrites, progress);
@@ -324,6 +305,25 @@ public final class LoadRun {
                 }
                 reporter.warn("Restarting the load, because " + e.getMessage());
             }
+        }
+    }
+
+    /** Removes what the policy or an earlier attempt requires, and marks the target's data as incomplete. */
+    private void prepareTarget(
+            TargetNodes primaries, UnfinishedLoadMarker unfinishedMarker, boolean isRetry, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        new TargetStore(primaries).deleteCopyRecords(); // a stopped copy must not resume on other data
+        if (options.existing == Existing.WIPE) {
+            existingKeys(primaries).wipe();
+        } else if (options.existing == Existing.REPLACE
+                || (options.existing == Existing.FAIL && loader.hasWrittenFinalNames())) {
+            loader.removeSelected(primaries, progress);
+        }
+        if (options.existing != Existing.KEEP) {
+            unfinishedMarker.set(primaries);
+        }
+        if (isRetry || options.existing != Existing.KEEP) { // for KEEP, the dry run has just removed them
+            loader.removeLeftovers(primaries, progress);
         }
     }
 
@@ -367,11 +367,7 @@ public final class LoadRun {
         return connect();
     }
 
-    /**
-     * Connects, and verifies that every primary accepts writes. Deleting the WAIT markers serves as the harmless test write.
-     *
-     * @param requireStableSlots whether to fail while a slot is migrating or importing
-     */
+    /** Connects, and verifies that every primary accepts writes. Deleting the WAIT markers serves as the harmless test write. */
     private TargetNodes connectWritable(boolean requireStableSlots) throws RetryLaterException, InterruptedException {
         TargetNodes primaries = targetAccess.connect();
         try {

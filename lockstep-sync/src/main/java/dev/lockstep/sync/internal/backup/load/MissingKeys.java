@@ -47,8 +47,8 @@ final class MissingKeys {
      * The sets are bounded by the heap, so for some keys neither contains() nor isKnownAbsent() is true. Such a key is replayed, and
      * dropped afterwards if the target has it.
      *
-     * To save target memory, a load can be split into rounds (passes over the files). Each replayed key has a rank, a hash bucket that
-     * selects its round. All other keys have the rank SKIPPED. */
+     * To save target memory, a load can be split into rounds (passes over the files). Each replayed key has a rank, a hash below
+     * RANK_COUNT, and each round replays an equal range of ranks. All other keys have the rank SKIPPED, which is in no round. */
 
     private static final int RANK_COUNT = 1 << 16;
     private static final int MAX_PATTERN_SORTS = 10_000;
@@ -114,15 +114,11 @@ final class MissingKeys {
         sources.put(server, new Source(slots, generations));
     }
 
-    /**
-     * Call it once, after all files.
-     *
-     * @param keptKeys gets each key that both the target and the files have, once
-     */
+    /** Call it once, after all files. {@code keptKeys} gets each key that both the target and the files have, once. */
     void readTarget(TargetNodes primaries, TargetKeyScan.PageHandler keptKeys, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
         progress.runScan(TargetKeyScan.of(primaries, SlotSets.all(), selection, (primary, database, page) -> {
-            page.removeIf(name -> !markPresent(DatabaseKey.of(database, name)));
+            page.removeIf(name -> !removeFromSets(DatabaseKey.of(database, name)));
             keptKeys.onPage(primary, database, page);
         }));
         dependencies.assignRanks(this::rankIgnoringDependencies);
@@ -130,18 +126,18 @@ final class MissingKeys {
                 || patternSorts.stream().anyMatch(key -> rankOf(key) != SKIPPED);
         for (DatabaseKey key : dependencies.keys()) {
             if (rankOf(key) != SKIPPED) {
-                setExpired(key, false); // the replay will count it as expired, so do not count it twice
+                setExpired(key, /* isExpired= */ false); // the replay will count it, so do not count it twice
             }
         }
     }
 
     /** Records that the target has this key. Returns whether the files have it too. */
-    private boolean markPresent(DatabaseKey targetKey) {
+    private boolean removeFromSets(DatabaseKey targetKey) {
         boolean inFiles = false;
         for (DatabaseKey key : generationKeysOf(targetKey)) {
             inFiles |= missing.contains(key.database(), key.name());
             missing.remove(key.database(), key.name());
-            inFiles |= setExpired(key, false);
+            inFiles |= setExpired(key, /* isExpired= */ false);
         }
         return inFiles;
     }
@@ -228,9 +224,7 @@ final class MissingKeys {
                 key -> (long) rankOf(key) * rounds / RANK_COUNT == round);
     }
 
-    /**
-     * A key's state after a write. LIVE is known not to have expired; CHANGED was written by a command that does not show its expiry time.
-     */
+    /** A key's state after a write. LIVE is known not to have expired; CHANGED was written by a command that shows no expiry time. */
     private enum State {
         LIVE,
         CHANGED,
@@ -276,7 +270,8 @@ final class MissingKeys {
             } else {
                 missing.remove(key.database(), key.name());
             }
-            if (setExpired(key, state == State.EXPIRED) && state == State.CHANGED) {
+            boolean hasExpiredSetChanged = setExpired(key, state == State.EXPIRED);
+            if (state == State.CHANGED && hasExpiredSetChanged) { // it counted as expired before this write
                 probablyExpired.add(key.database(), key.name());
             } else if (state != State.CHANGED && probablyExpired.size() > 0) {
                 probablyExpired.remove(key.database(), key.name());
@@ -285,8 +280,7 @@ final class MissingKeys {
 
         @Override
         public void onUnknownCommand(int database, RespCommand args) throws RetryLaterException, InterruptedException {
-            // The effect of a module command is unknown, so assume that it writes all its keys, and that they depend
-            // on each other.
+            // A module command's effect is unknown, so assume that it writes each of its keys from all the others.
             List<DatabaseKey> keys = resolver.keysOf(args).stream()
                     .map(name -> DatabaseKey.of(database, name))
                     .toList();
@@ -311,23 +305,26 @@ final class MissingKeys {
                 return;
             }
             KeyChangeVisitor.super.onKnownCommand(command, database, args);
+            addDependencies(command, database, args);
+        }
+
+        /** Records which keys the output is derived from, unless the command treats its keys independently, as MSET does. */
+        private void addDependencies(ReplicatedCommand command, int database, RespCommand args) {
             int[] keyIndexes = command.keyPositions().indexesIn(args);
-            // Record which keys the output is derived from, unless the command treats its keys independently, as MSET
-            // does. COMPUTED (ZUNIONSTORE) and DUPLICATED (COPY) only read their inputs. Other commands, such as
-            // RENAME, change them too, so the dependency goes both ways.
-            if (command == ReplicatedCommand.MOVE
-                    || (keyIndexes.length > 1 && command.crossSlotRule() != CrossSlotRule.INDEPENDENT)) {
-                DatabaseKey output = ReplayFilter.outputOf(command, database, args);
-                boolean changesInputs = command.crossSlotRule() != CrossSlotRule.COMPUTED
-                        && command.crossSlotRule() != CrossSlotRule.DUPLICATED;
-                for (int keyIndex : command == ReplicatedCommand.COPY ? new int[] {1} : keyIndexes) {
-                    addDependency(output, DatabaseKey.of(database, args.bytes(keyIndex)), changesInputs);
-                }
-                if (command == ReplicatedCommand.SORT
-                        && EffectDecision.readsUnnamedKeys(args)
-                        && patternSorts.size() < MAX_PATTERN_SORTS) {
-                    patternSorts.add(generations.identify(output));
-                }
+            CrossSlotRule rule = command.crossSlotRule();
+            if (command != ReplicatedCommand.MOVE && (keyIndexes.length <= 1 || rule == CrossSlotRule.INDEPENDENT)) {
+                return;
+            }
+            DatabaseKey output = ReplayFilter.outputOf(command, database, args);
+            // COMPUTED (ZUNIONSTORE) and DUPLICATED (COPY) only read their inputs. RENAME and the like change them too.
+            boolean changesInputs = rule != CrossSlotRule.COMPUTED && rule != CrossSlotRule.DUPLICATED;
+            for (int keyIndex : command == ReplicatedCommand.COPY ? new int[] {1} : keyIndexes) {
+                addDependency(output, DatabaseKey.of(database, args.bytes(keyIndex)), /* bothWays= */ changesInputs);
+            }
+            if (command == ReplicatedCommand.SORT
+                    && EffectDecision.readsUnnamedKeys(args)
+                    && patternSorts.size() < MAX_PATTERN_SORTS) {
+                patternSorts.add(generations.identify(output));
             }
         }
 

@@ -23,12 +23,10 @@ import java.util.stream.IntStream;
 
 /**
  * Forwards the AOF commands whose effect Lockstep cannot analyze: module commands, and the scripts that Redis before 7.0 may log verbatim.
- * Confined to one thread.
+ * The target tells a module command's keys, by {@code COMMAND GETKEYS}. An unknown command without keys is never sent, so a file cannot
+ * reconfigure or stop a server. Confined to one thread.
  */
 final class OpaqueCommandForwarder {
-    /* A module command's keys are obtained from the target with COMMAND GETKEYS. An unknown command without keys is never sent, so a file
-     * cannot reconfigure or stop a server. */
-
     private static final int NOT_SELECTED = -1;
 
     private final TargetNodes primaries;
@@ -51,6 +49,7 @@ final class OpaqueCommandForwarder {
         this.scripts = scripts;
     }
 
+    /** The declared keys of {@code EVAL script numkeys key...}. */
     static List<byte[]> keysOfScript(RespCommand args) {
         return IntStream.range(3, 3 + Math.toIntExact(args.number(2)))
                 .mapToObj(args::bytes)

@@ -15,12 +15,12 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Processes a list of items on as many threads as the cores and the heap allow. Used to load several servers' files in parallel. Immutable.
+ * Processes a list of items, such as the files of several servers, on as many threads as the cores and the heap allow. Immutable.
+ *
+ * <p>The calling thread waits, and forwards the workers' progress, so that listeners are called only on that thread. After a failure, each
+ * worker stops at its next report of progress. An interrupt would close the files, which the next attempt needs.
  */
 record ParallelRunner(int maxThreads) {
-    /* The calling thread only passes on the progress, so listeners stay on it. After a failure the other threads stop at their next
-     * report of progress. They are not interrupted then, since that would close the files, which the next attempt needs. */
-
     /** Does everything on the calling thread. */
     static final ParallelRunner SEQUENTIAL = new ParallelRunner(1);
 

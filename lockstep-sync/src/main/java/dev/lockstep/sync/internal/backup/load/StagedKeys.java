@@ -20,8 +20,7 @@ import java.util.Set;
 import java.util.function.Predicate;
 
 /**
- * Renames, moves and deletes the keys that a load has built under temporary (staged) names, which clients do not see, and which protect
- * the keys of the target and of other shards. Each operation scans the target. Confined to one thread.
+ * Renames, moves and deletes the staged keys of a load. Each operation scans the target. Confined to one thread.
  *
  * <p>A staged name contains the key's final name and a kind: MISSING for a key that is published at the end of the load, SHARED for a key
  * in a slot that several source shards have keys in, PART for a temporary key found in the files, and SWAPPED during
@@ -55,9 +54,7 @@ final class StagedKeys {
         return found[0];
     }
 
-    /**
-     * Removes all staged keys, including those of an earlier load, and returns their number. Uses no command that a full server refuses.
-     */
+    /** Removes all staged keys, also those of an earlier load, and returns their number. Uses no command that a full server refuses. */
     long removeAll() throws RetryLaterException, InterruptedException {
         long[] removed = {0};
         forEachStagedKey(Databases.ALL, Set.of(Kind.values()), (_, stagedName, _) -> {
@@ -92,8 +89,7 @@ final class StagedKeys {
      */
     void publish(Predicate<DatabaseKey> wasMissing, TargetKeyScan.PageHandler kept)
             throws RetryLaterException, InterruptedException {
-        // If the final name is itself a staged name, the key is a leftover of an earlier load into the source, and is
-        // dropped.
+        // A final name that is itself a staged name is a leftover of a load into the source, and is dropped.
         KeyAction publishing = (database, stagedName, finalName) ->
                 Staging.kindOf(finalName) == null && wasMissing.test(DatabaseKey.of(database, finalName))
                         ? renameOrDrop(stagedName, finalName)
@@ -108,10 +104,7 @@ final class StagedKeys {
         forEachStagedKey(Databases.ALL, Set.of(Kind.MISSING), publishing);
     }
 
-    /**
-     * Emulates SWAPDB for the staged keys only. The first database's keys move under SWAPPED names, so that they do not collide with the
-     * second's.
-     */
+    /** Emulates SWAPDB for the staged keys. The first database's keys move under SWAPPED names, so as not to collide with the second's. */
     void swapDatabases(int first, int second) throws RetryLaterException, InterruptedException {
         forEachStagedKey(new Databases.Only(first), Set.of(Kind.MISSING), (_, stagedName, finalName) -> {
             byte[] swapName = staging.stagedName(Kind.SWAPPED, finalName);

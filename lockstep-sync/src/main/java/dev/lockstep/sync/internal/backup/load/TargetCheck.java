@@ -32,8 +32,9 @@ import java.util.OptionalLong;
 import java.util.function.Consumer;
 
 /**
- * The dry run of a load: checks everything that the load would send against the target's commands, permissions, size limits and memory.
- * Confined to one thread.
+ * Receives everything that a dry run would send, and checks it against the target's commands, permissions, size limits and memory. Each
+ * {@code require} method probes whether the target permits commands, and leads to an {@link OperatorNeededException} if not. Confined to
+ * one thread.
  */
 final class TargetCheck implements DryRunSink {
 
@@ -132,7 +133,7 @@ final class TargetCheck implements DryRunSink {
         sizeLimits.checkResultingString(primaries.nodeOf(slot), database, args);
         memory.addCommand(slot, database, resolver.resolve(args));
         if (args.argEquals(0, "SWAPDB")) {
-            permissions.require("MOVE", probeKey, "0");
+            permissions.require("MOVE", probeKey, "0"); // the load then moves its own keys back to database 0
         }
     }
 
@@ -144,22 +145,22 @@ final class TargetCheck implements DryRunSink {
         // The command may change any string, so the string lengths tracked for the size limit are no longer valid.
         sizeLimits.clearTrackedStrings();
         CommandEffect.KeyedCommand keyed = effect.keyedCommand();
-        // Require the commands of the emulation. A command without keys, such as FLUSHDB, needs a scan. A transfer,
-        // such as LMOVE, reads, adds and removes an element. Anything else moves whole values by DUMP and RESTORE; a
-        // computation, such as ZUNIONSTORE, then runs in one slot.
+        // A command without keys, such as FLUSHDB, is emulated by a scan. A transfer, such as LMOVE, reads, adds and
+        // removes an element. Anything else moves whole values by DUMP and RESTORE; a computation, such as ZUNIONSTORE,
+        // then runs in one slot.
         if (keyed == null) {
             requireScanAndUnlink();
         } else if (effect instanceof CommandEffect.Transfer transfer) {
             if (transfer.element() == null) {
-                checkCommand(transfer.fromSlot(), 0, transfer.peekCommand());
+                checkCommand(transfer.fromSlot(), /* database= */ 0, transfer.peekCommand());
             }
-            checkCommand(transfer.toSlot(), 0, transfer.addCommand(new byte[0]));
-            checkCommand(transfer.fromSlot(), 0, transfer.removeCommand());
+            checkCommand(transfer.toSlot(), /* database= */ 0, transfer.addCommand(new byte[0]));
+            checkCommand(transfer.fromSlot(), /* database= */ 0, transfer.removeCommand());
         } else {
             permissions.require("DUMP", probeKey);
             permissions.require("RESTORE", probeKey, "0", "");
             if (effect instanceof CommandEffect.Computation computation) {
-                checkCommand(computation.slot(), 0, keyed.args());
+                checkCommand(computation.slot(), /* database= */ 0, keyed.args());
             } else {
                 requireExpiryReads();
             }
@@ -227,7 +228,7 @@ final class TargetCheck implements DryRunSink {
      * @throws OperatorNeededException if the load would fail
      */
     void finish(LoadExpiries expiries, boolean usesStaging) throws RetryLaterException, InterruptedException {
-        requireKeyCommands("SET 1", "DEL", "HGETALL");
+        requireKeyCommands("SET 1", "DEL", "HGETALL"); // for the load's own keys
         boolean wipesTarget = options.existing == Existing.WIPE;
         if (wipesTarget) {
             permissions.require("MULTI");
@@ -262,7 +263,7 @@ final class TargetCheck implements DryRunSink {
         }
         permissions.verifyPending();
         if (scansTarget && primaries.isSharded()) {
-            TargetKeyScan.requireNoOpenSlots(primaries);
+            TargetKeyScan.requireNoOpenSlots(primaries); // a scan cannot begin while a slot is migrating
         }
     }
 

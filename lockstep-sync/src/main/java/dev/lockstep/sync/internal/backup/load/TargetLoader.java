@@ -42,21 +42,16 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Loads the verified RDB and AOF files of one or more servers into a target, in parallel where that gives the same result. Call
- * {@code check} once, and then {@code load} for each attempt. Confined to one thread.
+ * Loads the verified files of one or more servers into a target. Call {@code check} once, for the dry run, and then {@code load} for each
+ * attempt. Servers that may write the same key form a <em>group</em>, which one thread loads in order. Confined to one thread.
  *
- * <p>Keys that must not overwrite others are <em>staged</em>: built under temporary names and then renamed. That applies to the keys of a
- * <em>shared slot</em>, in which several source shards have keys because it was migrating.
+ * <p>All keys are staged with KEEP, so that no existing key changes. They are also staged if the files have commands, so that no client
+ * sees an old state, unless the user asks for a replay in place. Otherwise only the keys of a <em>shared slot</em> are staged: several
+ * source shards have keys in such a slot, because it was migrating.
  *
- * <p>If the files have commands, all keys are staged, and <em>published</em> when they are complete, so that no client sees an old state.
- * The same goes for {@code --existing keep}, which adds only the keys that the target lacks. To fit into the target's memory, such a load
- * may run in several <em>rounds</em>, each replaying a part of the missing keys.
+ * <p>To fit into the target's memory, a load with KEEP may run in several <em>rounds</em>, each replaying a part of the missing keys.
  */
 final class TargetLoader {
-
-    /* The check is a dry run: the same code reads the same files and makes the same decisions, but sends nothing.
-     *
-     * Servers that may write the same key form a group, which one thread loads in order. */
 
     private static final long POLL_MILLIS = 50;
     private static final Duration LAZY_FREE_TIMEOUT = Duration.ofMinutes(1);
@@ -79,6 +74,7 @@ final class TargetLoader {
     private final KeptKeyReporter keptKeys;
     private final FlushDetector flushDetector;
 
+    // Decided by check().
     private boolean serversMayWriteSameKey;
     private MemoryPlan memoryPlan = MemoryPlan.UNLIMITED;
     private Staging staging = Staging.NONE;
@@ -86,8 +82,7 @@ final class TargetLoader {
     /** Null except with {@code --existing keep}. */
     private @Nullable MissingKeys missingKeys;
 
-    // The progress of earlier calls of load(), and the run IDs of the target's primaries at that time. A retry resumes
-    // from here.
+    // Where a retry with KEEP resumes, and the run IDs of the target's primaries for which that holds.
     private Set<String> runIds = Set.of();
     private int finishedRounds;
     private int lastPublishedRound = -1;
@@ -131,8 +126,8 @@ final class TargetLoader {
     MemoryPlan check(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
         BitSet sharedSlots = assignSelections(primaries, progress);
         boolean keepsExistingKeys = options.existing == Existing.KEEP;
-        boolean hidesHistory = hasCommands && !loadOptions.replaysInPlace();
-        boolean stagesAllKeys = keepsExistingKeys || hidesHistory;
+        boolean hidesReplay = hasCommands && !loadOptions.replaysInPlace();
+        boolean stagesAllKeys = keepsExistingKeys || hidesReplay;
         staging = new Staging(primaries.isSharded(), stagesAllKeys, sharedSlots, /* includesTempKeys= */ false);
         if (keepsExistingKeys) {
             missingKeys = findMissing(primaries, progress);
@@ -231,6 +226,7 @@ final class TargetLoader {
         return slots != null && slots.intersects(staging.sharedSlots());
     }
 
+    /** Checks all files and then the steps that follow them, and decides on the memory plan and the function libraries. */
     private void dryRun(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
         TargetMemory memory = new TargetMemory(
                 primaries,
@@ -249,7 +245,7 @@ final class TargetLoader {
             TargetCheck threadCheck = isParallel ? newCheck(nodes, memory) : check;
             for (List<VerifiedServerData> group : assigned) {
                 for (VerifiedServerData server : group) {
-                    librariesByServer.put(server, runPass(nodes, server, threadCheck, 0, sink));
+                    librariesByServer.put(server, runPass(nodes, server, threadCheck, /* round= */ 0, sink));
                 }
                 threadCheck.endGroup(groups.indexOf(group));
             }
@@ -257,20 +253,22 @@ final class TargetLoader {
                 threadCheck.mergeInto(check);
             }
         });
+        // Staged keys are renamed with RENAMENX, or with RENAME where they may overwrite a key.
         if (staging.stagesAllKeys() || !staging.sharedSlots().isEmpty()) {
             check.requireKeyCommands("RENAMENX KEY");
         }
         if (!staging.sharedSlots().isEmpty() || (staging.stagesAllKeys() && overwritesKeys())) {
             check.requireKeyCommands("RENAME KEY");
         }
-        check.finish(expiries, !staging.isNone());
-        if (!options.selection.withoutMapping().isAll()
-                && !(missingKeys == null ? check.loadsAnyKey() : missingKeys.selectsAnyKey())) {
+        check.finish(expiries, /* usesStaging= */ !staging.isNone());
+        boolean selectsAnyKey = missingKeys == null ? check.loadsAnyKey() : missingKeys.selectsAnyKey();
+        if (!selectsAnyKey && !options.selection.withoutMapping().isAll()) {
             throw new OperatorNeededException(
                     "No key in the files matches the filters. Check --include, --exclude and --databases");
         }
-        memoryPlan = memory.plan(
-                memory.isLimited() && check.canBuildCollections(), missingKeys == null || missingKeys.isComplete());
+        boolean splitsValues = memory.isLimited() && check.canBuildCollections();
+        boolean knowsRemainingKeys = missingKeys == null || missingKeys.isComplete();
+        memoryPlan = memory.plan(splitsValues, knowsRemainingKeys);
         libraries.check(
                 primaries,
                 servers.stream()
@@ -284,6 +282,7 @@ final class TargetLoader {
 
     private TargetCheck newCheck(TargetNodes primaries, TargetMemory memory)
             throws RetryLaterException, InterruptedException {
+        // The estimators of all threads share an eighth of the heap.
         long heapBytes = Runtime.getRuntime().maxMemory() / 8 / runner.threadsFor(groups().size());
         Predicate<DatabaseKey> survivesLoad = missingKeys == null ? _ -> true : missingKeys::isMissing;
         MemoryEstimator estimator =
@@ -323,22 +322,14 @@ final class TargetLoader {
     long load(TargetNodes primaries, TargetKeyScan.PageHandler occupied, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
         hasWrittenFinalNames |= !staging.stagesAllKeys();
+        // With KEEP, any flush since the check matters, because the check has decided which keys are missing.
         if (missingKeys == null) {
             awaitLazyFree(primaries, progress);
             flushDetector.reset();
         }
         flushDetector.beginAttempt(primaries);
         long evictedBefore = readEvictedCount(primaries);
-        Set<String> currentRunIds = primaries.readFacts().stream()
-                .map(server -> server.text("run_id"))
-                .collect(Collectors.toSet());
-        // A retry skips the finished rounds, since the application may already have consumed their keys. It starts
-        // over if a primary has changed or has no run ID, since a new primary may lack those keys.
-        if (missingKeys == null || !currentRunIds.equals(runIds) || currentRunIds.contains("")) {
-            runIds = currentRunIds;
-            finishedRounds = 0;
-            expiredInFinishedRounds = 0;
-        }
+        resetRoundsUnlessResumable(primaries);
         libraries.load(primaries);
         // The guard stops the load before a primary reaches its maxmemory.
         MemoryGuard guard = new MemoryGuard(memoryPlan, primaries, targetAccess, clocks);
@@ -366,6 +357,21 @@ final class TargetLoader {
         return expiredInFinishedRounds + (missingKeys == null ? 0 : missingKeys.skippedAsExpired());
     }
 
+    /**
+     * A retry with KEEP skips the finished rounds, since the application may already have consumed their keys. It starts over if a primary
+     * has changed or has no run ID, since a new primary may lack those keys.
+     */
+    private void resetRoundsUnlessResumable(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        Set<String> currentRunIds = primaries.readFacts().stream()
+                .map(server -> server.text("run_id")) // empty if the server hides it
+                .collect(Collectors.toSet());
+        if (missingKeys == null || !currentRunIds.equals(runIds) || currentRunIds.contains("")) {
+            runIds = currentRunIds;
+            finishedRounds = 0;
+            expiredInFinishedRounds = 0;
+        }
+    }
+
     private void publish(int round, TargetNodes primaries, TargetKeyScan.PageHandler occupied, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
         hasWrittenFinalNames = true;
@@ -373,7 +379,7 @@ final class TargetLoader {
         if (overwritesKeys()) {
             staged.publishOverwriting();
         } else if (missingKeys == null) {
-            staged.publish(_ -> true, occupied);
+            staged.publish(/* wasMissing= */ _ -> true, occupied);
         } else {
             // A repeated round finds the keys that it published before, which are not the target's own.
             boolean isRepeated = round <= lastPublishedRound;
@@ -384,8 +390,8 @@ final class TargetLoader {
 
     private void loadRound(int round, TargetNodes primaries, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
-        // Commands may temporarily need more memory than their keys do in the end, and a memory guard sees only its
-        // own thread's writes.
+        // With little memory, load one group at a time: commands may briefly need more than their keys do in the end,
+        // and a memory guard sees only its own thread's writes.
         boolean sequential = !memoryPlan.allowsParallelLoads()
                 && (hasCommands || !memoryPlan.guardedNodes().isEmpty());
         (sequential ? ParallelRunner.SEQUENTIAL : runner)
@@ -410,7 +416,6 @@ final class TargetLoader {
         }
     }
 
-    /** Replaces the provisional expiry times, which kept keys from expiring during the load, with the real ones. */
     private void finalizeExpiries(TargetNodes primaries, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
         if (expiries.areProvisional()) {
@@ -429,15 +434,13 @@ final class TargetLoader {
         List<BitSet> parts = slotsByNode(primaries, options.selection);
         runner.run(parts, primaries, targetAccess, progress, (assigned, nodes, sink) -> {
             for (BitSet slots : assigned) {
-                sink.runScan(new TargetSweep(nodes, slots, options.selection).deletionScan(Databases.ALL, _ -> false));
+                TargetSweep sweep = new TargetSweep(nodes, slots, options.selection);
+                sink.runScan(sweep.deletionScan(Databases.ALL, /* keptSlots= */ _ -> false));
             }
         });
     }
 
-    /**
-     * Splits the slots by target node, so that the nodes can be scanned in parallel. Returns a single part if keys are renamed, since they
-     * may then be on any node.
-     */
+    /** Splits the slots by target node, for parallel scans. Returns a single part if keys are renamed, since they may be on any node. */
     private static List<BitSet> slotsByNode(TargetNodes primaries, KeySelection selection) {
         if (!primaries.isSharded() || selection.mapping().renamesKeys()) {
             return List.of(SlotSets.all());

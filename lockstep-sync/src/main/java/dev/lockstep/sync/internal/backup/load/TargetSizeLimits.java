@@ -15,10 +15,7 @@ import java.util.SequencedMap;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
-/**
- * Checks, before RDB or AOF files are loaded, that their commands and the strings that those build fit the target's size limits. Confined
- * to one thread.
- */
+/** Checks in a dry run that commands, and the strings that they build, fit the target's size limits. Confined to one thread. */
 final class TargetSizeLimits {
 
     /** The lowest value to which either limit can be configured. */

@@ -63,7 +63,7 @@ final class UnfinishedLoadMarker {
                 problem + ". Repeat that load with --existing replace, or delete its keys and run " + deleteCommand);
     }
 
-    /** Call this before a load that writes keys directly under their final names. */
+    /** Call this before any load except one with {@code --existing keep}, which publishes only complete keys. */
     void set(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         if (coversEarlier()) {
             Instant now = Instant.ofEpochMilli(clocks.nowMillis());

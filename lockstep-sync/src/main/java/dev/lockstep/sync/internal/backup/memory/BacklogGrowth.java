@@ -24,13 +24,15 @@ final class BacklogGrowth {
     /** The framing of a key and a value in an MSET. */
     private static final int PAIR_BYTES = 12;
 
-    /** Generous for a command's name, framing and expiry time. */
+    /** Generous for a command's name, framing and expiry time. A short command, such as RENAME, counts with half of it. */
     private static final int COMMAND_BYTES = 96;
 
     private final boolean renamesKeys;
     private final LongAdder minBytes = new LongAdder();
     private final LongAdder estimatedBytes = new LongAdder();
+    /** What collections add that the load may choose to send in pieces, because one RESTORE would block the server. */
     private final LongAdder pieceBytes = new LongAdder();
+
     private volatile boolean isUnbounded;
     private volatile boolean hasUnmeasuredPieces;
 
@@ -45,7 +47,7 @@ final class BacklogGrowth {
      */
     void addValue(int keyLength, ConvertedValue value, boolean expires, boolean isCertain, boolean needsPieces)
             throws IOException, RetryLaterException, InterruptedException {
-        long[] stringLength = {Long.MAX_VALUE};
+        long[] stringLength = {Long.MAX_VALUE}; // measured only for a string without expiry, which may go in an MSET
         if (value.family() == RdbType.Family.STRING && !expires) {
             value.measure((_, string, _) -> stringLength[0] = string.length());
         }
@@ -75,8 +77,8 @@ final class BacklogGrowth {
             return;
         }
         minBytes.add(command.totalBytes());
-        estimatedBytes.add(command.maxEncodedBytes()
-                + followUpBytes(command.argCount() > 1 ? command.view(1).remaining() : 0, true));
+        int keyLength = command.argCount() > 1 ? command.view(1).remaining() : 0;
+        estimatedBytes.add(command.maxEncodedBytes() + followUpBytes(keyLength, /* expires= */ true));
         if (command.argEquals(0, "RESTORE") && DumpPayload.mayBeSlowToRestore(command.totalBytes())) {
             hasUnmeasuredPieces = true;
         }
@@ -100,7 +102,7 @@ final class BacklogGrowth {
         return Math.min(facts.unallocatedBacklogBytes(), minBytes.sum());
     }
 
-    /** A generous estimate if each value goes in one command where it can. It includes the headers of the backlog's blocks. */
+    /** A generous estimate if each value goes in one command where it can. An eighth is added for the headers of the backlog's blocks. */
     long estimatedBytes(ServerFacts facts) {
         return Math.min(facts.unallocatedBacklogBytes(), isUnbounded ? Long.MAX_VALUE : estimatedBytes.sum() * 9 / 8);
     }

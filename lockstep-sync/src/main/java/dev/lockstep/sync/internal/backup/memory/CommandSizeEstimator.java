@@ -22,15 +22,12 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Simulates how AOF commands change the memory used by their keys, to predict whether a load of files fits into the target. Needs no
- * server. Confined to one thread.
+ * Simulates how AOF commands change the memory of their keys. Commands must be in canonical form, which for example has only absolute
+ * expiry times. Confined to one thread.
  *
- * <p>A {@code KeySize} models one key without storing its value. It has a lower bound, plus "uncertain" bytes that the key may or may not
- * use. For example, RPUSH raises the lower bound, but the result of SINTERSTORE is entirely uncertain. {@code Family} is the data type;
- * OTHER stands for a value whose structure is not modeled. A {@code SimulatedServer} holds the sizes of one target server's keys, and the peak
- * of their sum.
- *
- * <p>Commands must be in canonical form, which for example has only absolute expiry times.
+ * <p>A {@code KeySize} models one key without storing its value. For example, RPUSH raises its lower bound, but the result of SINTERSTORE
+ * is entirely uncertain. Its {@code Family} is the data type, or OTHER if the structure is not modeled. A {@code SimulatedServer} holds the
+ * sizes of one target server's keys, and the peak of their sum.
  */
 final class CommandSizeEstimator {
 
@@ -105,7 +102,7 @@ final class CommandSizeEstimator {
     }
 
     /**
-     * Applies a change to a key's size.
+     * Applies a change to a key's size. It takes the size out of the server and puts it back, so that the server's sums stay correct.
      *
      * @param family the data type that the command creates; null for a command that creates no key, which a full server still accepts
      */
@@ -115,13 +112,12 @@ final class CommandSizeEstimator {
         if (server == null) {
             return;
         }
-        // A server checks maxmemory before each command that may allocate, so the total at this point counts for the
-        // peak.
+        // A server checks maxmemory before each command that may allocate, so the current total counts for the peak.
         if (family != null) {
             server.recordPeak();
         }
         KeySize size = server.remove(database, key);
-        if (family != null && (size == null || size.family != family)) {
+        if (family != null && (size == null || size.family != family)) { // a new key, or one whose type was unknown
             long opaqueBytes = size != null && size.family == Family.OTHER ? size.estimatedBytes() : 0;
             size = new KeySize(family, server.layout);
             size.addUncertainBytes(opaqueBytes);
@@ -143,12 +139,7 @@ final class CommandSizeEstimator {
         }
     }
 
-    /**
-     * Returns the size of the value in a RESTORE command.
-     *
-     * @param maxTracked how many members of a collection may be remembered individually, so that later commands can tell updates from
-     *     additions
-     */
+    /** The size of the value in a RESTORE. Up to {@code maxTracked} members are remembered, to tell later updates from additions. */
     static KeySize sizeOfRestore(RespCommand restore, RdbFormat format, MemoryLayout layout, long maxTracked)
             throws RetryLaterException, InterruptedException {
         KeySize size;
@@ -165,7 +156,7 @@ final class CommandSizeEstimator {
 
     private void applyTransfer(ReplicatedCommand command, int database, RespCommand args) {
         if (command == ReplicatedCommand.SMOVE) {
-            update(database, args.bytes(1), null, (size, _) -> size.remove(args.view(3)));
+            update(database, args.bytes(1), /* family= */ null, (size, _) -> size.remove(args.view(3)));
             update(
                     database,
                     args.bytes(2),
@@ -174,7 +165,7 @@ final class CommandSizeEstimator {
             return;
         }
         long[] moved = {0};
-        update(database, args.bytes(1), null, (size, _) -> {
+        update(database, args.bytes(1), /* family= */ null, (size, _) -> {
             moved[0] = size.averageElementBytes();
             size.removeAny(1);
         });
@@ -249,6 +240,7 @@ final class CommandSizeEstimator {
                     size.growTo(minStringLength(command, args));
                 }
             }
+            // A HyperLogLog grows by a few bytes per element, until it has its dense form.
             case PFADD ->
                 size.addUncertainBytes(
                         size.estimatedBytes() < DENSE_HYPERLOGLOG_BYTES
@@ -271,7 +263,7 @@ final class CommandSizeEstimator {
             }
             case SADD -> IntStream.range(2, count).forEach(i -> size.put(args.view(i), StringSize.NONE, maxTracked));
             case ZADD, ZINCRBY, GEOADD ->
-                addScored(args, command == ReplicatedCommand.GEOADD ? 3 : 2, size, maxTracked);
+                addScored(args, /* argsPerMember= */ command == ReplicatedCommand.GEOADD ? 3 : 2, size, maxTracked);
             case HINCRBY -> size.put(args.view(2), COUNTER, maxTracked);
             case HSET, HMSET, HSETNX, HSETEX -> {
                 // The field-value pairs follow the key, or "FIELDS count" in HSETEX.

@@ -13,19 +13,15 @@ import org.jspecify.annotations.Nullable;
 /**
  * Models the memory that one Redis key uses as writes are applied to it, without storing the value. Confined to one thread.
  *
- * <p>It keeps a lower bound ({@code minBytes}), which can prove that data will not fit into a server, and a generous estimate
- * ({@code estimatedBytes}). The two drift apart when a command's effect is not known exactly. After LPOP, for example, the lower bound
- * assumes that the largest element was removed, and the estimate an average one.
+ * <p>The lower bound and the estimate drift apart when a command's effect is not known exactly. After LPOP, for example, the lower bound
+ * assumes that the largest element was removed, and the estimate an average one. The bare numbers in the estimate are safety margins.
  *
  * <p>An element is given as the sizes of a name and a value. The name is the hash field, member or list element; the value is that of a
  * hash field, or {@code StringSize.NONE}.
  */
 final class KeySize {
 
-    /**
-     * Slack is added only to the estimate. It covers hash tables that have just doubled, and allocator rounding that the layout does not
-     * model.
-     */
+    /** Slack counts only for the estimate. It covers hash tables that have just doubled, and rounding that the layout does not model. */
     private static final int KEY_SLACK_BYTES = 32;
 
     private static final int TABLE_ELEMENT_SLACK_BYTES = 32;
@@ -52,6 +48,7 @@ final class KeySize {
     /** The bytes that the value may use beyond its lower bound. They count only for the estimate. */
     private long uncertainBytes;
 
+    // The extremes among all elements that the key has ever had.
     private long minElementBytes = Integer.MAX_VALUE;
     private long maxElementBytes;
     /** The smallest number of extra bytes that an element needs in a hash table, compared to a listpack. */
@@ -65,10 +62,7 @@ final class KeySize {
 
     private boolean allIntegers = true;
 
-    /**
-     * The size of each tracked field or member, by the hash of its name. It distinguishes an update from an addition. Only a limited number
-     * of members is tracked.
-     */
+    /** The sizes of a limited number of fields or members, by the hash of their names, to tell an update from an addition. */
     private @Nullable IntObjectHashMap<Integer> bytesByMemberHash;
 
     private boolean hasUntrackedMembers;
@@ -78,11 +72,7 @@ final class KeySize {
         this.layout = layout;
     }
 
-    /**
-     * Measures a value of a snapshot or DUMP payload.
-     *
-     * @param maxTracked the maximum number of members to track individually
-     */
+    /** Measures a value of a snapshot or DUMP payload, and tracks up to {@code maxTracked} of its members. */
     static KeySize of(ConvertedValue value, MemoryLayout layout, long maxTracked)
             throws IOException, RetryLaterException, InterruptedException {
         KeySize size = new KeySize(value.family(), layout);
@@ -184,6 +174,7 @@ final class KeySize {
         return size;
     }
 
+    /** Updates the extremes and the facts that decide the encoding, and returns the element's bytes. Does not count the element. */
     private long recordElementSize(StringSize name, StringSize value) {
         long size = layout.elementBytes(family, name, value);
         minElementBytes = Math.min(minElementBytes, size);
@@ -209,7 +200,8 @@ final class KeySize {
     void put(ByteBuffer member, StringSize value, long maxTracked) {
         int hash = ValueSize.hashOf(member);
         StringSize name = StringSize.of(member);
-        if (removeTracked(hash) || !hasUntrackedMembers) {
+        boolean wasTracked = removeTracked(hash);
+        if (wasTracked || !hasUntrackedMembers) { // any former version is gone, so the member is surely new
             track(hash, add(name, value), maxTracked);
             return;
         }
@@ -255,13 +247,11 @@ final class KeySize {
         long average = averageElementBytes();
         elementCount -= removed;
         reduceLowerBound(elementBytes - (long) ((double) removed * maxElementBytes)); // the cast saturates
+        // Even if no certain element was left, the command has removed one of the uncertain ones.
         uncertainBytes = Math.max(0, uncertainBytes - Math.max(Math.min(1, count), removed) * average);
     }
 
-    /**
-     * Lowers {@code elementBytes} to the candidate, but not below what the remaining elements need at least. The difference becomes
-     * uncertain.
-     */
+    /** Lowers {@code elementBytes} to the candidate, or to the least that the remaining elements need. The difference becomes uncertain. */
     private void reduceLowerBound(long candidateBytes) {
         long bound = Math.min(elementBytes, Math.max(elementCount * minElementBytes, candidateBytes));
         uncertainBytes += elementBytes - bound;

@@ -10,22 +10,18 @@ import org.jspecify.annotations.Nullable;
 /**
  * Sums up the sizes of keys in bounded memory. Confined to one thread.
  *
- * <p>The sums are exact until the table is full. It then keeps the large keys and a sample of the others, chosen by hash, and
- * extrapolates from that sample (a Horvitz-Thompson estimate). The bounds that it reports include three standard errors.
+ * <p>The sums are exact until the table is full. It then keeps only the large keys, and one in {@code sampleWeight} keys, chosen by hash. A
+ * key's bytes up to {@code largeKeyThresholdBytes} are extrapolated from that sample (a Horvitz-Thompson estimate). The bytes above count
+ * exactly, so that a single large key cannot distort the sum. The reported bounds include three standard errors.
  */
 final class KeySizeTable {
-    /* Each sampled key stands for sampleWeight keys. Only its bytes up to largeKeyThresholdBytes are multiplied, so that a single large
-     * key cannot distort the sum. */
-
     private static final int STANDARD_ERRORS = 3;
 
     /**
      * The sizes of one key.
      *
-     * @param minBytes a lower bound of what the key takes
-     * @param estimatedBytes a generous estimate of that
-     * @param loadingBytes the estimate while the load runs
-     * @param finalBytes the estimate after the load
+     * @param loadingBytes the estimate while the load runs, with any staged name
+     * @param finalBytes the estimate after the load; 0 if the key is then gone
      */
     record Entry(KeySize size, int database, long minBytes, long estimatedBytes, long loadingBytes, long finalBytes) {}
 

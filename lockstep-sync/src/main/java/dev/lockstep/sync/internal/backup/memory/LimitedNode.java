@@ -54,11 +54,11 @@ record LimitedNode(MemoryLayout layout, boolean evictsExpiring) {
         return new LimitedNode(new MemoryLayout(facts, format, detectAllocator(node, facts, probeKey)), evictsExpiring);
     }
 
-    /** INFO does not report how the allocator rounds, so this compares the sizes of two probe values. */
+    /** INFO does not report how the allocator rounds. So this writes two probe values, and compares their sizes by MEMORY USAGE. */
     private static MemoryLayout.Allocator detectAllocator(ServerConnection node, ServerFacts facts, byte[] probeKey)
             throws RetryLaterException, InterruptedException {
-        // The first value needs an allocation of at most 24 bytes, and the second one of 25 to 32.
-        // Newer releases embed a short value in its key's allocation, until SETRANGE changes it.
+        // The lengths make the first value need an allocation of at most 24 bytes, and the second one of 25 to 32.
+        // Servers without dict entries (Redis 8.2, Valkey) embed a short value in its key, until SETRANGE changes it.
         boolean hasDictEntries = MemoryLayout.hasDictEntries(facts);
         List<RespCommand> commands = new ArrayList<>();
         for (int length : hasDictEntries ? List.of(4, 5) : List.of(18, 26)) {
@@ -77,6 +77,7 @@ record LimitedNode(MemoryLayout layout, boolean evictsExpiring) {
         boolean hasFailed =
                 replies.stream().anyMatch(reply -> reply instanceof Reply.Failure || reply instanceof Reply.Nil);
         long sizeStepBytes = hasFailed ? -1 : secondBytes - firstBytes;
+        // A quantum of 16 rounds both to 32. Glibc steps from 24 to 40. A size prefix adds bytes, and rounds nothing.
         if (facts.text("mem_allocator").startsWith("jemalloc")) {
             return sizeStepBytes == 0 ? MemoryLayout.Allocator.JEMALLOC_16 : MemoryLayout.Allocator.JEMALLOC_8;
         }

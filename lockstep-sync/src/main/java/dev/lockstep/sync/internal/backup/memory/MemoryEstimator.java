@@ -22,19 +22,14 @@ import org.jspecify.annotations.Nullable;
  * Estimates how much memory a load of RDB and AOF files takes in each target primary that has a {@code maxmemory}. It receives the keys and
  * commands of a dry run of the load. Confined to one thread.
  *
- * <p>Every size is kept as two numbers: a <em>lower bound</em> and a generous <em>estimate</em>. "Uncertain" bytes count only for the
- * estimate. One {@code SimulatedServer} per primary sums up the keys' sizes, and remembers the peak of each sum. The results go to
- * {@code TargetMemory}, which refuses the load if the lower bound does not fit, and warns if only the estimate does not.
+ * <p>One {@code SimulatedServer} per primary sums up the keys' sizes, and remembers the peak. The results go to {@code TargetMemory}.
  */
 public final class MemoryEstimator {
 
     /** A key that expires within this time may be gone before the load ends. */
     private static final long EXPIRES_SOON_MILLIS = 600_000;
 
-    /**
-     * From this size on, a request's input buffers in the server are predictable. For a smaller request they depend on how its packets
-     * arrive.
-     */
+    /** From this size on, a request's input buffers in the server are predictable. Below it, they depend on how its packets arrive. */
     private static final long LARGE_REQUEST_BYTES = 1 << 20;
 
     private final TargetMemory memory;
@@ -68,13 +63,11 @@ public final class MemoryEstimator {
         this.newServer = layout ->
                 new SimulatedServer(layout, maxHeapBytes / primaries.all().size(), survivesLoad);
         this.commandSizes = new CommandSizeEstimator(
-                key -> serverOf(primaries.isSharded() ? KeySlot.of(key) : 0, true), primaries.format());
+                key -> serverOf(primaries.isSharded() ? KeySlot.of(key) : 0, /* mayExpire= */ true),
+                primaries.format());
     }
 
-    /**
-     * Returns the model of the slot's primary. Returns null if the key does not count, because that primary has no memory limit or may
-     * evict the key.
-     */
+    /** The model of the slot's primary; null if the key does not count, because that primary has no memory limit or may evict the key. */
     private @Nullable SimulatedServer serverOf(int slot, boolean mayExpire) {
         NodeAddress address = primaries.nodeOf(slot).address();
         LimitedNode node = memory.limitedNodes().get(address);
@@ -113,7 +106,7 @@ public final class MemoryEstimator {
         // The buffers are certain only for a large value that must be sent in one piece.
         server.recordRequest(value.length(), !value.isSplittable() && value.length() >= LARGE_REQUEST_BYTES);
         server.put(database, key, size);
-        if (value.slowRestoreBytes() == 0) {
+        if (value.slowRestoreBytes() == 0) { // it goes in one RESTORE, after which the server keeps a buffer that large
             server.recordSpareBuffer(value.length());
         }
     }
@@ -165,8 +158,7 @@ public final class MemoryEstimator {
     }
 
     /**
-     * Stops tracking individual keys after a command that may have deleted or moved any of them. Their total stays in the estimate, but
-     * leaves the lower bound.
+     * Call this after a command that may have deleted or moved any key. The keys' total stays in the estimate, but leaves the lower bound.
      */
     public void forgetAll() {
         servers.values().forEach(SimulatedServer::forgetAll);
@@ -177,10 +169,7 @@ public final class MemoryEstimator {
         sourceUsedBytes += bytes;
     }
 
-    /**
-     * Ends a group of files that shares no key with other groups: passes its results to {@code TargetMemory}, and resets this estimator for
-     * the next group.
-     */
+    /** Ends a group of files that shares no key with other groups: passes its results to {@code TargetMemory}, and starts afresh. */
     public void endGroup(int groupNumber) {
         Map<NodeAddress, MemoryEstimate> estimates = new HashMap<>();
         servers.forEach((address, server) -> estimates.put(address, server.estimate()));

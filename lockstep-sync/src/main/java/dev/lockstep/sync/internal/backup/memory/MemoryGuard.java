@@ -92,10 +92,7 @@ public final class MemoryGuard implements WriteAdmission {
         }
     }
 
-    /**
-     * The memory that a load leaves free: 1% of the limit, but at most half of the free memory, so that a few keys fit into a nearly full
-     * server.
-     */
+    /** The reserve: 1% of the limit, but at most half of the free memory, so that a few keys fit into a nearly full server. */
     static long reserveBytesFor(long maxBytes, long freeBytes) {
         return Math.max(0, Math.min(freeBytes / 2, Math.clamp(maxBytes / 100, MIN_RESERVE_BYTES, MAX_RESERVE_BYTES)));
     }
@@ -115,10 +112,7 @@ public final class MemoryGuard implements WriteAdmission {
         return accounts.containsKey(primary);
     }
 
-    /**
-     * Charges a snapshot value. Returns false if memory is too tight for one RESTORE, so that the caller must build the value by several
-     * commands.
-     */
+    /** Charges a snapshot value. Returns false if memory is too tight for one RESTORE, so that the caller must send the value in pieces. */
     @Override
     public boolean admitValue(TargetNode primary, int nameLength, ConvertedValue value, Drain drain)
             throws IOException, RetryLaterException, InterruptedException {
@@ -171,16 +165,15 @@ public final class MemoryGuard implements WriteAdmission {
         if (account == null || command == null) {
             return;
         }
-        // Case 1: SETRANGE, SETBIT or BITFIELD extends a string to this length (0 for other commands). Only the growth
-        // is charged.
+        // Case 1: SETRANGE, SETBIT or BITFIELD extends a string to this length. Only the growth is charged.
         long stringLength = CommandSizeEstimator.minStringLength(command, args);
         if (stringLength > 0) {
             DatabaseKey key = DatabaseKey.of(database, args.bytes(1));
             long charged = account.chargedLengths.getOrDefault(key, 0L);
             if (!account.tryCharge(Math.max(0, stringLength - charged))) {
                 drain.run();
-                account.measureAndCharge(
-                        Math.max(0, stringLength - memoryUsage(primary, database, List.of(args.bytes(1)))[0]));
+                long currentBytes = memoryUsage(primary, database, List.of(args.bytes(1)))[0];
+                account.measureAndCharge(Math.max(0, stringLength - currentBytes));
             }
             account.rememberLength(key, Math.max(charged, stringLength));
             return;
@@ -216,6 +209,7 @@ public final class MemoryGuard implements WriteAdmission {
         return memoryUsage(primary, writtenDatabase, List.of(destination))[0];
     }
 
+    /** The MEMORY USAGE of each key; 0 if it does not exist, or the server refuses the command. */
     private static long[] memoryUsage(TargetNode primary, int database, List<byte[]> keys)
             throws RetryLaterException, InterruptedException {
         if (keys.isEmpty()) {
@@ -227,9 +221,7 @@ public final class MemoryGuard implements WriteAdmission {
                 .toArray();
     }
 
-    /**
-     * Measures periodically even while the load writes nothing, since applications may come to need the memory that the loaded keys hold.
-     */
+    /** Measures periodically even while the load writes nothing, since applications may come to need the memory of the loaded keys. */
     public void poll() throws RetryLaterException, InterruptedException {
         if (accounts.isEmpty() || clocks.nowNanos() - nextPollNanos < 0) {
             return;
@@ -238,7 +230,7 @@ public final class MemoryGuard implements WriteAdmission {
         for (ServerFacts facts : primaries.readFacts()) {
             for (Account account : accounts.values()) {
                 if (account.primary.address().equals(facts.address()) && account.headroomBytes(facts) < 0) {
-                    account.measureAndCharge(0);
+                    account.measureAndCharge(0); // waits for headroom, or throws
                 }
             }
         }
@@ -302,7 +294,7 @@ public final class MemoryGuard implements WriteAdmission {
             long roundTripNanos = clocks.nowNanos() - startNanos;
             while (headroomBytes(facts) < bytes + marginBytes) {
                 boolean timedOut = clocks.nowNanos() - startNanos > RECLAIM_NANOS;
-                if (timedOut && headroomBytes(facts) >= bytes) {
+                if (timedOut && headroomBytes(facts) >= bytes) { // only the margin is missing
                     marginBytes = 0;
                     break;
                 }

@@ -71,10 +71,7 @@ final class MemoryLayout {
     private final long maxIntsetEntries;
     private final Map<Family, PackingLimit> packingLimits = new EnumMap<>(Family.class);
 
-    /**
-     * @param facts the server's INFO and its encoding settings. For a setting that the server hides, the value that takes the least memory
-     *     is assumed
-     */
+    /** @param facts the server's INFO and encoding settings. A hidden setting counts with the value that takes the least memory */
     MemoryLayout(ServerFacts facts, RdbFormat format, Allocator allocator) {
         ServerVersion version = facts.version();
         String policy = facts.text("maxmemory_policy");
@@ -168,10 +165,7 @@ final class MemoryLayout {
                 : allocationBytes(OBJECT_BYTES) + sdsBytes(value.length());
     }
 
-    /**
-     * Returns the bytes of an element in its most compact encoding. {@code name} is the hash field, member, list element or stream entry;
-     * {@code value} is used only for hashes.
-     */
+    /** An element's bytes in its most compact encoding. {@code name} is the field, member, element or entry; only hashes have a value. */
     long elementBytes(Family family, StringSize name, StringSize value) {
         return switch (family) {
             case HASH -> (sharesFieldNames ? 0 : textBytes(family, name)) + textBytes(family, value);
@@ -181,6 +175,7 @@ final class MemoryLayout {
         };
     }
 
+    /** A string that is too long for a listpack takes an allocation of its own. */
     private long textBytes(Family family, StringSize text) {
         PackingLimit limit = packingLimits.get(family);
         if (limit != null && text.length() > Math.max(128, limit.length)) {
@@ -216,10 +211,7 @@ final class MemoryLayout {
         return elementSlotBytes + tableBytes - packedBytes;
     }
 
-    /**
-     * The size of an element whose parts share one allocation. A large element has separate allocations instead, so less rounding is
-     * assumed.
-     */
+    /** The size of an element whose parts share one allocation. A large one has separate allocations, so less rounding is assumed. */
     private long mergedAllocationBytes(StringSize name, long moreBytes) {
         long bytes = name.length() + 2 + moreBytes;
         return bytes <= 64 ? allocationBytes(bytes) : Math.max(bytes, sdsBytes(name.length()));
@@ -235,7 +227,7 @@ final class MemoryLayout {
         if (limit == null) {
             return false;
         }
-        // An unlimited maxIntsetEntries means that the server hides its settings.
+        // An unlimited maxIntsetEntries means that the server hides its settings, whose defaults are 128 and 64.
         if (assumeDefaults && maxIntsetEntries == Long.MAX_VALUE && (elements > 128 || maxLength > 64)) {
             return true;
         }

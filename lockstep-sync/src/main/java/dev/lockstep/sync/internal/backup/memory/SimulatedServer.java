@@ -97,7 +97,7 @@ final class SimulatedServer {
         long keyBytes = layout.keyBytes(finalName.length, size.expires);
         long stagedPrefixBytes = layout.keyBytes(name.length, size.expires) - keyBytes;
         long minBytes = survives && size.surelyExists() ? keyBytes + size.minBytes() : 0;
-        long bytes = keyBytes + keyBytes / 4 + size.estimatedBytes();
+        long bytes = keyBytes + keyBytes / 4 + size.estimatedBytes(); // a quarter more as a margin, as for buffers
         keys.put(
                 name,
                 new KeySizeTable.Entry(

@@ -26,16 +26,14 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
- * Decides whether a load of files fits into the {@code maxmemory} of each target primary, and plans how to run it. Any thread may add
- * estimates.
+ * Decides whether a load of files fits into the {@code maxmemory} of each target primary, and plans it. Any thread may add estimates.
  *
- * <p>A dry run supplies a lower bound and a generous estimate, each for the peak and for the final size of the data. The load is refused if
- * even the lower bound does not fit. If only the estimate does not fit, the {@link FitRequirement} decides.
- * Both figures include the growth of the replication backlog.
+ * <p>The load is refused if even the lower bound of its data and its replication backlog does not fit. If only the estimate does not fit,
+ * the {@link FitRequirement} decides.
  *
  * <p>The plan says whether files may be loaded in parallel, and which primaries are <em>guarded</em>: monitored during the load, to keep a
- * reserve free for applications. It also has the number of <em>rounds</em>. A load with {@code --existing keep} builds keys under temporary names,
- * and drops those that it does not need. If memory is short, it passes over the files several times, with a part of the keys in each round.
+ * reserve free for applications. It also has the number of <em>rounds</em>. A load with {@code --existing keep} stages keys, and drops
+ * those that it does not need. If memory is short, it passes over the files several times, with a part of the keys in each round.
  */
 public final class TargetMemory {
 
@@ -169,8 +167,7 @@ public final class TargetMemory {
                 continue;
             }
             ServerFacts facts = LimitedNode.readFacts(primary);
-            // The estimate assumes that the groups are loaded one after another. In parallel, their peaks could
-            // coincide (sumOfPeaks).
+            // The estimate is for groups that are loaded one after another. In parallel, their peaks could coincide.
             MemoryEstimate estimate = estimatesOf(primary).reduce(MemoryEstimate.NONE, MemoryEstimate::followedBy);
             long sumOfPeaks = estimatesOf(primary)
                     .mapToLong(MemoryEstimate::estimatedPeakBytes)
@@ -183,10 +180,12 @@ public final class TargetMemory {
                         new MemoryGuard.NodeProfile(node.layout(), reserve, estimate.largestDerivedBytes()));
                 free = free.minus(reserve);
             }
-            BacklogGrowth backlog = backlogs.getOrDefault(primary.address(), new BacklogGrowth(false));
+            BacklogGrowth backlog =
+                    backlogs.getOrDefault(primary.address(), new BacklogGrowth(/* renamesKeys= */ false));
             checkFit(node, facts, estimate, sumOfPeaks, backlog, free);
             free = free.minus(backlog.estimatedBytes(facts));
-            // A guard waits until the server has freed what was deleted.
+            // Each option needs room on every primary. Lazy freeing lets old and new values coexist, so it needs twice
+            // the peak, unless a guard waits until the server has freed what was deleted.
             lazyFree &= guardedNodes.containsKey(primary.address()) || 2 * sumOfPeaks <= free.estimatedBytes;
             pieces &= backlog.pieceBytes(facts) <= Math.max(0, free.estimatedBytes - sumOfPeaks);
             parallel &= (targetMayBeInUse ? PARALLEL_SAFETY_FACTOR : 1) * sumOfPeaks <= free.estimatedBytes;
@@ -251,16 +250,14 @@ public final class TargetMemory {
     }
 
     /**
-     * Computes the free memory from an optimistic ({@code minUsed}) and a cautious ({@code estimatedUsed}) figure for what the server still
-     * uses after the deletions.
-     *
-     * @param freedBytes the reported size of the existing keys that the load deletes first
+     * Computes the free memory after the load has deleted existing keys of the reported size {@code freedBytes}. The server then still uses
+     * {@code minUsed} at best, and {@code estimatedUsed} by a cautious estimate.
      */
     private FreeMemory freeMemoryOf(LimitedNode node, ServerFacts facts, long freedBytes) {
         long max = facts.number("maxmemory");
         long clientBufferBytes = facts.number("mem_clients_normal");
         long used = LimitedNode.usedBytes(facts) - clientBufferBytes;
-        // A flush that the operator has just made may still be freeing its memory.
+        // All data counts as freed if the server may evict it, or is still freeing it after a flush by the operator.
         boolean isFreeing = !targetMayBeInUse && facts.number("lazyfree_pending_objects") > 0;
         long freed = node.evictsExpiring() || isFreeing ? used : Math.min(used, freedBytes);
         long backlog = Math.min(facts.number("mem_replication_backlog"), facts.number("repl_backlog_size"));
@@ -294,6 +291,7 @@ public final class TargetMemory {
         reportDoubt(text);
     }
 
+    /** Reports that the data may not fit: throws if the {@link FitRequirement} demands a fit, and otherwise warns. */
     private void reportDoubt(String text) throws RetryLaterException, InterruptedException {
         if (fit == FitRequirement.ALWAYS) {
             throw new OperatorNeededException(text + ". To try anyway, use --no-require-fit");
@@ -318,6 +316,7 @@ public final class TargetMemory {
                 + (suggestsEviction ? ". For a cache that may lose keys, use --allow-eviction" : "");
     }
 
+    /** Also marks the fit as uncertain in the plan. */
     private void warn(String text) {
         isCertainToFit = false;
         warnings.accept(text);
@@ -338,7 +337,7 @@ public final class TargetMemory {
                         long bytes = size instanceof Reply.Failure
                                 ? Long.MAX_VALUE
                                 : size.number(0) + UNREPORTED_BYTES_PER_KEY;
-                        freed.merge(primary, bytes, (a, b) -> a + b < 0 ? Long.MAX_VALUE : a + b);
+                        freed.merge(primary, bytes, (a, b) -> a + b < 0 ? Long.MAX_VALUE : a + b); // saturates
                     }
                 }
             };
