@@ -30,7 +30,8 @@ import reactor.core.publisher.Mono;
  * @param filter null to delete all keys that the commands name
  */
 @SuppressWarnings("ArrayRecordComponent")
-public record CacheWrite(byte @Nullable [] entryKey, @Nullable DeletionFilter filter) {
+public record CacheWrite(
+        byte @Nullable [] entryKey, @Nullable DeletionFilter filter) {
 
     /** Decides which keys a blocking connection deletes. */
     public interface DeletionFilter {

@@ -392,7 +392,8 @@ public final class DatabaseCache implements Cache {
     @Override
     public void evict(@Nullable Object key) {
         // Spring's contract allows no null key. If one comes anyway, clearing is safe.
-        Evictor.request(key == null ? resolver().evictionOfAllKeys() : resolver().evictionOf(key), key);
+        Evictor.request(
+                key == null ? resolver().evictionOfAllKeys() : resolver().evictionOf(key), key);
     }
 
     @Override

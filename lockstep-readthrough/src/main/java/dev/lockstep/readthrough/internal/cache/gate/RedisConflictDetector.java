@@ -35,7 +35,9 @@ final class RedisConflictDetector {
             SlotEpoch old = before.epochAt(updated.firstSlot());
             boolean isOfOtherRedis = !old.isClosed()
                     && shards.stream().noneMatch(shard -> shard.replicationId().equals(old.replicationId()));
-            if (isOfOtherRedis && !updated.isClosed() && !updated.replicationId().equals(old.replicationId())) {
+            if (isOfOtherRedis
+                    && !updated.isClosed()
+                    && !updated.replicationId().equals(old.replicationId())) {
                 Set<String> epochIds = replacedEpochIds.computeIfAbsent(
                         new Assignment(updated.firstSlot(), updated.replicationId()), first -> new HashSet<>());
                 conflict |= epochIds.size() < CONFLICT_THRESHOLD

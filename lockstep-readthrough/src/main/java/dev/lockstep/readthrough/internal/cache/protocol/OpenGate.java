@@ -1,6 +1,5 @@
 package dev.lockstep.readthrough.internal.cache.protocol;
 
-import dev.lockstep.readthrough.Agreement;
 import java.util.BitSet;
 import java.util.List;
 

@@ -92,7 +92,8 @@ public final class Deletions {
                 return pending.toCompletableFuture().get(POLL_NANOS, TimeUnit.NANOSECONDS);
             } catch (TimeoutException e) {
                 countWaitedTime();
-                if (waitedNanos >= timeoutNanos || gate.lastKnownState().epochAt(slot).isClosed()) {
+                if (waitedNanos >= timeoutNanos
+                        || gate.lastKnownState().epochAt(slot).isClosed()) {
                     return "";
                 }
                 if (waitedNanos > timeoutNanos / 10) { // more than the latency of a distant server

@@ -320,8 +320,8 @@ final class Follower {
         GateState gate = dependencies.gate().lastKnownState();
         List<Call> extensions = new ArrayList<>();
         for (RedisKey proofKey : tokensOf(cache).proofKeys()) {
-            EpochKey epochKey = new EpochKey(
-                    proofKey, gate.epochAt(proofKey.slot()).epochId());
+            EpochKey epochKey =
+                    new EpochKey(proofKey, gate.epochAt(proofKey.slot()).epochId());
             // All changes between these two Redis times have been processed.
             Long fromMillis = coveredSinceMillis.get(epochKey);
             Long untilMillis = heartbeat.redisTimesMillis.get(epochKey);

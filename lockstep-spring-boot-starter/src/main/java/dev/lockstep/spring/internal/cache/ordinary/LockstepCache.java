@@ -415,8 +415,8 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
         byte[] bytes = encode(value);
         Duration ttl = Expiries.of(this, key, value);
         // The CacheWrite gets no key to delete, since a failover that loses this put brings back no old value.
-        CacheCommand<byte[]> command = CacheCommand.blocking(() ->
-                CacheWrite.of(null).call(() -> getCacheWriter().putIfAbsent(getName(), redisKey, bytes, ttl)));
+        CacheCommand<byte[]> command = CacheCommand.blocking(
+                () -> CacheWrite.of(null).call(() -> getCacheWriter().putIfAbsent(getName(), redisKey, bytes, ttl)));
         CacheCommand<byte[]> put = pendingClears.sparedByClears(redisKey, command, /* isStored= */ Objects::isNull);
         boolean isBeingCleared = pendingClears.coversKey(redisKey);
         byte[] existing = CacheCommand.resultOf(put.send(null));

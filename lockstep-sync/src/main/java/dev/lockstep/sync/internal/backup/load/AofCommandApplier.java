@@ -4,7 +4,6 @@ import dev.lockstep.format.internal.command.CommandEffect;
 import dev.lockstep.format.internal.command.ReplicationUnit;
 import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.KeyDiffersException;
-import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.SlotSets;
 import dev.lockstep.sync.internal.backup.memory.MemoryGuard;

@@ -165,10 +165,14 @@ final class CommandSizeEstimator {
             return;
         }
         long[] moved = {0};
-        update(database, args.bytes(1), /* family= */ null, (size, _) -> {
-            moved[0] = size.averageElementBytes();
-            size.removeAny(1);
-        });
+        update(
+                database,
+                args.bytes(1),
+                /* family= */ null,
+                (size, _) -> {
+                    moved[0] = size.averageElementBytes();
+                    size.removeAny(1);
+                });
         update(database, args.bytes(2), Family.LIST, (size, _) -> size.addEstimated(moved[0]));
     }
 

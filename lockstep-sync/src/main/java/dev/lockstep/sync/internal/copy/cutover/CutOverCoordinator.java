@@ -232,8 +232,10 @@ public final class CutOverCoordinator implements CutOverTask {
         positions = List.of();
         Baseline baseline = comparison.baseline();
         // Null if the task has ended the wait, because the early comparison is invalid.
-        SourceWriteMonitor.Activity quiet =
-                waiter.awaitQuiet(comparison.longDowntimeWarning(), /* withHeadStart= */ baseline != null, () -> {
+        SourceWriteMonitor.Activity quiet = waiter.awaitQuiet(
+                comparison.longDowntimeWarning(),
+                /* withHeadStart= */ baseline != null,
+                () -> {
                     followers.throwIfFailed();
                     return comparison.refresh();
                 });

@@ -39,6 +39,7 @@ final class MemberCutOver implements CutOverTask {
     private final CutOverComparison comparison;
     /** Used here only to wait for the target's replicas, and to check that the target has lost no data. */
     private final TargetHandOver handOver;
+
     private final WriteStopMode stopMode;
     private final Consumer<String> progress;
     private final Leader leader;

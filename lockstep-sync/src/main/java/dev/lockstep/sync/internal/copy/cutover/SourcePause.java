@@ -331,8 +331,7 @@ final class SourcePause implements AutoCloseable {
     }
 
     /** Renews the pause, and throws unless it has held at the same primaries as at its start. */
-    private synchronized List<PrimaryPosition> renewOnce(long millis)
-            throws RetryLaterException, InterruptedException {
+    private synchronized List<PrimaryPosition> renewOnce(long millis) throws RetryLaterException, InterruptedException {
         pauseAll(millis);
         List<PrimaryPosition> positions = verifyAndReadPositions();
         for (int i = 0; i < primaries.size(); i++) {

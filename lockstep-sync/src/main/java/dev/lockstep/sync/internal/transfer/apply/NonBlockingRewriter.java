@@ -94,8 +94,7 @@ public final class NonBlockingRewriter {
                 if (write != null
                         && write.value().isSplittable()
                         && !MetadataKeys.isMetadataKey(write.key().name())
-                        && usedTempKeySlots.add(
-                                selection.sourceSlot(write.key().bytes()))) {
+                        && usedTempKeySlots.add(selection.sourceSlot(write.key().bytes()))) {
                     restores.add(new LargeRestore(write, commands, commands.size() - 1));
                 }
             }
