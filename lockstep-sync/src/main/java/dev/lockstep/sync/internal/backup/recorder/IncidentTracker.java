@@ -385,8 +385,8 @@ final class IncidentTracker {
     /** Empty unless a larger loss is pinned in place of this one. */
     private static String expiryNote(BackupFolder backup, String name) throws IOException {
         return Retention.pinnedInsteadOf(reopen(backup), name)
-                .map(other -> ". The restore point '" + name + "' expires after the --keep period: only one restore"
-                        + " point can be pinned, and '" + other + "' is already pinned because of a larger data loss."
+                .map(other -> ". The restore point '" + name + "' expires after the --keep period, because"
+                        + " '" + other + "' is pinned in its place for a larger data loss."
                         + " To pin the new one instead, run lockstep backup --dir DIR --release " + other)
                 .orElse("");
     }

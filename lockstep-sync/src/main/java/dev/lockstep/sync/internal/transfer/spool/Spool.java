@@ -244,22 +244,33 @@ public final class Spool implements AutoCloseable {
     /** Finishes the background tasks, and releases the folder. Readers get an exception. */
     @Override
     public void close() {
-        housekeeping.shutdown();
-        try {
-            if (!housekeeping.awaitTermination(60, TimeUnit.SECONDS)) {
-                housekeeping.shutdownNow();
-            }
+        boolean interrupted = stopHousekeeping();
+        try (lock;
+                pollsFile) {
             synchronized (this) {
                 for (Generation generation : opened) {
                     generation.close();
                 }
             }
-            pollsFile.close();
-            lock.close();
         } catch (IOException e) {
             throw new OperatorNeededException("Cannot close the spool directory " + folder + ": " + e, e);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
+        } finally {
+            if (interrupted) { // only now, since an interrupt would fail the last writes
+                Thread.currentThread().interrupt();
+            }
+        }
+    }
+
+    /** Returns whether the wait was interrupted. */
+    private boolean stopHousekeeping() {
+        housekeeping.shutdown();
+        try {
+            housekeeping.awaitTermination(60, TimeUnit.SECONDS);
+            return Thread.interrupted();
+        } catch (InterruptedException _) {
+            return true;
+        } finally {
+            housekeeping.shutdownNow();
         }
     }
 }

@@ -74,7 +74,9 @@ public final class Canaries {
     }
 
     public void write() throws RetryLaterException, InterruptedException {
-        await(primaries.sendToSlots(slots, slot -> RespCommand.of("HSET", hashOf(slot), field, expectedValue)));
+        primaries.await(
+                primaries.sendToSlots(slots, slot -> RespCommand.of("HSET", hashOf(slot), field, expectedValue)),
+                "HSET");
     }
 
     /** Writes the shard's latest progress record beside each canary. */
@@ -93,7 +95,7 @@ public final class Canaries {
         List<CompletableFuture<List<Reply>>> sent = new ArrayList<>();
         commandsByNode.forEach((node, commands) -> sent.add(node.connection().sendAll(commands)));
         for (CompletableFuture<List<Reply>> replies : sent) {
-            await(replies);
+            primaries.await(replies, "HSET");
         }
     }
 
@@ -110,9 +112,9 @@ public final class Canaries {
     public ShardRecord check() throws RetryLaterException, InterruptedException {
         CompletableFuture<List<Reply>> replies = sendRead(field);
         CompletableFuture<List<Reply>> storedRecords = sendRead(recordField());
-        requireAll(await(replies));
+        requireAll(primaries.await(replies, "HGET"));
         ShardRecord earliest = record;
-        for (Reply reply : await(storedRecords)) {
+        for (Reply reply : primaries.await(storedRecords, "HGET")) {
             String text = reply.string();
             if (text == null) {
                 throw new DivergenceException(DATA_LOST_MESSAGE);
@@ -148,10 +150,6 @@ public final class Canaries {
 
     private String hashOf(int slot) {
         return primaries.metadataKeys().checkpointKey(slot);
-    }
-
-    private List<Reply> await(CompletableFuture<List<Reply>> replies) throws RetryLaterException, InterruptedException {
-        return primaries.await(replies, "HGET");
     }
 
     /** An error reply proves nothing, and is ignored. */

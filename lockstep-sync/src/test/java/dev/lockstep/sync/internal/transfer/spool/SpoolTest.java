@@ -291,6 +291,20 @@ class SpoolTest {
     }
 
     @Test
+    void anInterruptedCloseReleasesTheFolder() throws Exception {
+        Spool spool = Spool.open(folder, LIMITS);
+        append(copy(spool, OLD, "snapshot"), "stream");
+
+        Thread.currentThread().interrupt();
+        spool.close();
+
+        assertThat(Thread.interrupted()).isTrue();
+        try (Spool reopened = Spool.open(folder, LIMITS)) {
+            assertThat(reopened.current()).extracting(Generation::endOffset).isEqualTo(106L);
+        }
+    }
+
+    @Test
     void onlyOneMayHaveIt() throws Exception {
         String pid = Long.toString(ProcessHandle.current().pid());
         try (Spool spool = Spool.open(folder, LIMITS)) {
