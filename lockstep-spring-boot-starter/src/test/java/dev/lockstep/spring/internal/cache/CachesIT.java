@@ -157,6 +157,21 @@ class CachesIT {
     }
 
     @Test
+    void aClearByPatternDiscardsTheValueOfARunningLoad() {
+        shop().run(application -> {
+            RedisCache prices =
+                    (RedisCache) application.getBean(CacheManager.class).getCache("prices");
+
+            prices.get("apple", () -> {
+                prices.clear("app*");
+                return "old";
+            });
+
+            assertThat(prices.get("apple")).isNull();
+        });
+    }
+
+    @Test
     void aCacheWithoutAPrefixClearsADatabaseOfItsOwn() {
         shop("spring.cache.redis.use-key-prefix=false", "lockstep.caching.clear-whole-database=prices")
                 .run(application -> {

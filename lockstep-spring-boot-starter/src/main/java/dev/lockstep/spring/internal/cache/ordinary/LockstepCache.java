@@ -511,7 +511,7 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
     @Override
     public void clear(String keyPattern) {
         requirePrefix(redisKeyOf(keyPattern));
-        pendingChanges.supersedeAll();
+        supersedeAll(scope());
         CacheCommand<Void> clear = CacheCommand.running(() -> super.clear(keyPattern));
         CacheCommand.resultOf(context.writes().eviction(/* key= */ null, clear).send(null));
         evictAllNear(scope());
