@@ -22,9 +22,8 @@ import org.junit.jupiter.api.Test;
 class IdleFollowerIT {
 
     private static final int CACHES = 4;
-    private static final int TOKENS = CACHES * 17;
-    /** The tokens, the status of each cache, and the key of the election. */
-    private static final int EXTENDED_KEYS = TOKENS + CACHES + 1;
+    /** The proof token and the status of each cache, and the key of the election. */
+    private static final int EXTENDED_KEYS = 2 * CACHES + 1;
 
     private static final int HEARTBEATS = 6;
 
@@ -75,7 +74,7 @@ class IdleFollowerIT {
     void aClusterGetsOneScriptForEachSlot() throws SQLException {
         try (LocalDeployment redis = LocalRedis.cluster().replicas(0).start()) {
             assertThat(scriptsPerHeartbeat(redis, List.of(redis.primary(0), redis.primary(1), redis.primary(2))))
-                    .isLessThan(TOKENS * 1.6);
+                    .isLessThan(CACHES * 7);
         }
     }
 }

@@ -33,7 +33,6 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
-import org.springframework.boot.SpringBootVersion;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.source.MapConfigurationPropertySource;
@@ -333,7 +332,7 @@ class PropertiesTest {
         assertThat(server.username()).isEqualTo("app");
         assertThat(server.password()).isEqualTo("s3cret");
         // Spring Boot takes the database from the URL since 3.5.
-        assertThat(server.database()).isEqualTo(SpringBootVersion.getVersion().matches("3\\.[34]\\..*") ? 0 : 3);
+        assertThat(server.database()).isEqualTo(3);
         assertThat(server.clientName()).isEqualTo("shop");
         assertThat(server.connectTimeout()).isEqualTo(Duration.ofSeconds(2));
 

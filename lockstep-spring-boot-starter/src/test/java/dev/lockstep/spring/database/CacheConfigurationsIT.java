@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.spring.LockstepConnectionFactory;
 import dev.lockstep.spring.Tenant;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -75,8 +76,13 @@ class CacheConfigurationsIT {
     @Configuration(proxyBeanMethods = false)
     static class Application {
         @Bean
-        RedisCacheManagerBuilderCustomizer configurations() {
-            return builder -> caches().forEach(one -> builder.withCacheConfiguration(one.name(), one.configuration()));
+        RedisCacheManagerBuilderCustomizer configurations(RedisConnectionFactory factory) {
+            return builder -> {
+                if (!(factory instanceof LockstepConnectionFactory)) {
+                    builder.cacheWriter(ManagerKind.standardWriter(factory));
+                }
+                caches().forEach(one -> builder.withCacheConfiguration(one.name(), one.configuration()));
+            };
         }
 
         @Bean

@@ -1,7 +1,9 @@
 package dev.lockstep.spring.database;
 
+import dev.lockstep.spring.LockstepConnectionFactory;
 import dev.lockstep.spring.Tenant;
 import dev.lockstep.spring.internal.cache.common.PinnedKeyCache;
+import dev.lockstep.spring.internal.support.reflect.StandardWriter;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
@@ -45,7 +47,7 @@ enum ManagerKind {
             case TENANT_IN_WRITER ->
                 new Writer(factory, () -> Tenant.current().isEmpty() ? "" : Tenant.current() + "/", false)
                         .asCacheWriter();
-            default -> RedisCacheWriter.nonLockingRedisCacheWriter(factory);
+            default -> standardWriter(factory);
         };
         RedisCacheConfiguration defaults = RedisCacheConfiguration.defaultCacheConfig();
         RedisCacheManager manager = switch (this) {
@@ -63,6 +65,18 @@ enum ManagerKind {
         manager.setTransactionAware(this == TRANSACTION_AWARE);
         manager.afterPropertiesSet();
         return this == WITHIN_COMPOSITE ? new CompositeCacheManager(manager) : manager;
+    }
+
+    /** Plain Spring is the reference for what a read returns, so its writes must have arrived by then. */
+    static RedisCacheWriter standardWriter(RedisConnectionFactory factory) {
+        return factory instanceof LockstepConnectionFactory
+                ? RedisCacheWriter.nonLockingRedisCacheWriter(factory)
+                : synchronousWriter(factory);
+    }
+
+    /** As {@code immediateWrites()}, which Spring Data Redis 3 lacks. */
+    private static RedisCacheWriter synchronousWriter(RedisConnectionFactory factory) {
+        return new StandardWriter(RedisCacheWriter.nonLockingRedisCacheWriter(factory)).synchronous();
     }
 
     /** Appends the tenant to a name, and reads an expiry in minutes from one such as {@code user#30}. */
@@ -105,7 +119,7 @@ enum ManagerKind {
         private final boolean encodes;
 
         Writer(RedisConnectionFactory factory, Supplier<String> prefix, boolean encodes) {
-            this.delegate = RedisCacheWriter.nonLockingRedisCacheWriter(factory);
+            this.delegate = synchronousWriter(factory);
             this.prefix = prefix;
             this.encodes = encodes;
         }

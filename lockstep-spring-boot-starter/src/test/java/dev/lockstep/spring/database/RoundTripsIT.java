@@ -25,7 +25,7 @@ class RoundTripsIT {
 
     @ParameterizedTest
     @CsvSource({
-        "lockstep.enabled=false, 3, 3, 3",
+        "lockstep.enabled=false, 2, 3, 2",
         "lockstep.enabled=true, 3, 4, 3",
         "lockstep.cache.prices.database=soon-equal, 3, 3, 3",
         "lockstep.cache.prices.database=never-older, 4, 4, 4",

@@ -268,7 +268,8 @@ public final class CacheFactory {
             throws SQLException {
         CacheConfig.NearSpec nearSpec = spec.near();
         if (databaseGate != null) {
-            // Make writers wait for the lease, rounded up to whole milliseconds. Zero withdraws this process's lease.
+            // Make writers wait for the lease, rounded up to whole milliseconds. Zero clears one that a dead process
+            // has left.
             databaseGate.requestNearLease(
                     keyspace.leaseId(),
                     nearSpec == null
