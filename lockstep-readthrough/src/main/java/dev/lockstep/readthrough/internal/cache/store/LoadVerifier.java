@@ -6,15 +6,19 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Chooses, from the SQL statements of one entry's load, which of a follower's tokens the entry must carry. Only a token that was fetched
- * before the load will do: a later one could be younger than a change that the load has missed.
+ * Chooses, from the SQL statements of one entry's load, which of a follower's tokens the entry must carry. The choice is returned as a
+ * {@link Keyspace}, which holds the tokens and their <em>label</em>: a text that names them, and is stored with the entry.
  *
- * <p>A read first fetches the tokens that were predicted for it. On a hit with another label it calls {@link #keyspaceOfStored}. On a miss
- * it also fetches the {@link #fallbackTokens}, then loads while a {@link #newLog} records the statements, and last calls {@link #verify}.
+ * <ol>
+ *   <li>A read fetches the entry together with the tokens of a predicted keyspace.
+ *   <li>If it finds an entry whose label differs from the predicted one, {@link #keyspaceOfStored} gives the tokens to check for a hit.
+ *   <li>On a miss, it also fetches the {@link #fallbackTokens}, and then loads while a {@link #newLog} records the statements.
+ *   <li>After the load, {@link #verify} chooses among the fetched tokens. One fetched later could be younger than a change the load missed.
+ * </ol>
  */
 public interface LoadVerifier {
 
-    /** The keyspace of a stored entry with another label than the predicted one; null if this process cannot use it. */
+    /** The keyspace with the tokens that a stored entry's label names; null if this process cannot use the entry. */
     @Nullable
     Keyspace keyspaceOfStored(@Nullable String label);
 
@@ -23,7 +27,10 @@ public interface LoadVerifier {
 
     StatementLog newLog();
 
-    /** The keyspace to store the value in, with fetched tokens that cover the statements, else fallback tokens; null to store nothing. */
+    /**
+     * Returns the keyspace to store the value in. It has the fetched tokens that cover what the statements have read. Where the prediction
+     * has missed something, it has coarser tokens instead. Null means that the value must not be stored.
+     */
     @Nullable
     Keyspace verify(StatementLog statements, Predicate<ParentToken> isFetched);
 }

@@ -13,6 +13,7 @@ import dev.lockstep.readthrough.internal.follow.rule.KeyKind;
 import dev.lockstep.readthrough.internal.follow.rule.Rule;
 import dev.lockstep.readthrough.internal.follow.rule.SqlIdentifier;
 import dev.lockstep.readthrough.internal.follow.rule.TablePattern;
+import dev.lockstep.readthrough.internal.follow.sql.Query;
 import dev.lockstep.readthrough.internal.follow.sql.SqlScanner;
 import java.sql.SQLException;
 import java.util.ArrayList;
@@ -60,7 +61,7 @@ public final class TableDiscovery {
     /** Empty for the tables of PostgreSQL's publication. */
     private final List<TablePattern> selection;
 
-    // What addRules() has found. A remedy tells the user how to follow a table.
+    // Filled by addRules(), for schemaOf() and hasChanged(). A remedy tells the user how to follow a table.
     private final Map<Entry, Set<SqlIdentifier>> keyColumnsByTable = new LinkedHashMap<>();
     private final Map<String, String> remediesByName = new HashMap<>();
     private Map<Name, String> viewDefinitions = Map.of();
@@ -75,9 +76,21 @@ public final class TableDiscovery {
                 .stream().map(rule -> new TablePattern(rule, defaultSchemas)).toList();
     }
 
-    /** Reads the catalog, and returns these rules together with those of the discovered tables. */
+    /** Reads and remembers the catalog. Returns these rules together with those of the discovered tables. */
     public Map<String, List<Rule>> addRules(
             String serverId, CatalogListing.Queries queries, Map<String, List<Rule>> rulesByCache) throws SQLException {
+        readAndRememberCatalog(serverId, queries);
+        Map<String, List<Rule>> rules = new HashMap<>(rulesByCache);
+        for (Entry table : Objects.requireNonNull(listing).tables) {
+            rules.put(ruleNameOf(table, null), List.of(ruleFor(table, null)));
+            for (SqlIdentifier column : Objects.requireNonNull(keyColumnsByTable.get(table))) {
+                rules.put(ruleNameOf(table, column), List.of(ruleFor(table, column)));
+            }
+        }
+        return rules;
+    }
+
+    private void readAndRememberCatalog(String serverId, CatalogListing.Queries queries) throws SQLException {
         server = serverId;
         CatalogListing catalog = new CatalogListing(isMysql, queries);
         List<Entry> all = catalog.relations(schemaPatterns());
@@ -90,14 +103,7 @@ public final class TableDiscovery {
                     remedyFor(entry),
                     (first, second) -> defaultSchemas.contains(entry.schema()) ? second : first));
         }
-        Map<String, List<Rule>> rules = new HashMap<>(rulesByCache);
-        for (Entry table : current.tables) {
-            Set<SqlIdentifier> columns = keyColumnsOf(table, current);
-            keyColumnsByTable.put(table, columns);
-            rules.put(ruleNameOf(table, null), List.of(ruleFor(table, null)));
-            columns.forEach(column -> rules.put(ruleNameOf(table, column), List.of(ruleFor(table, column))));
-        }
-        return rules;
+        current.tables.forEach(table -> keyColumnsByTable.put(table, keyColumnsOf(table, current)));
     }
 
     /** The columns of the table's indexes, and then those that the user has listed for it. */
@@ -161,11 +167,12 @@ public final class TableDiscovery {
 
     /** The rule {@code schema.table(column)}; without a column, {@code schema.table(*)}. */
     private static Rule ruleFor(Entry table, @Nullable SqlIdentifier column) {
+        List<String> noTextAroundColumn = List.of("", "");
         return new Rule(
                 new SqlIdentifier(table.schema(), /* quoted= */ true),
                 new SqlIdentifier(table.name(), /* quoted= */ true),
                 /* prefix= */ null,
-                column == null ? null : new KeyFormat(List.of(column), List.of("", ""), false),
+                column == null ? null : new KeyFormat(List.of(column), noTextAroundColumn, /* isTuple= */ false),
                 /* isTableEntry= */ true);
     }
 
@@ -195,9 +202,11 @@ public final class TableDiscovery {
                     ? SettingNames.TABLES_ADVICE
                     : listIt + "; the SQL to publish it safely is then printed at the next startup";
         }
-        return (selection.isEmpty() ? "To follow it, run: " : listIt + ", and run: ")
-                + (table.isSafeToPublish() ? "" : "alter table " + table.quotedName() + " replica identity full; ")
-                + "alter publication lockstep add table " + table.quotedName() + ";";
+        String sql = "alter publication lockstep add table " + table.quotedName() + ";";
+        if (!table.isSafeToPublish()) {
+            sql = "alter table " + table.quotedName() + " replica identity full; " + sql;
+        }
+        return selection.isEmpty() ? "To follow it, run: " + sql : listIt + ", and run: " + sql;
     }
 
     /** Describes what the log follows, given how it has resolved the result of {@link #addRules}. */
@@ -221,7 +230,8 @@ public final class TableDiscovery {
                     "is a view whose definition Lockstep cannot read. Grant SHOW VIEW to the database user that reads"
                             + " the change log");
         }
-        return new Relation(fold(view.schema()), fold(view.name()), null, SqlScanner.scan(definition, isMysql), null);
+        Query query = SqlScanner.scan(definition, isMysql);
+        return new Relation(fold(view.schema()), fold(view.name()), /* table= */ null, query, /* problem= */ null);
     }
 
     private Relation toRelation(Entry table, Set<SqlIdentifier> columns, ChangeLog.ResolvedRules resolved) {
@@ -246,7 +256,7 @@ public final class TableDiscovery {
             }
         }
         FollowedSchema.Table followed = new FollowedSchema.Table(ruleNameOf(table, null), keys);
-        return new Relation(fold(table.schema()), fold(table.name()), followed, null, null);
+        return new Relation(fold(table.schema()), fold(table.name()), followed, /* view= */ null, /* problem= */ null);
     }
 
     private Relation unfollowed(Entry entry, String problem) {

@@ -20,7 +20,8 @@ import org.jspecify.annotations.Nullable;
  * Predicts from a method's arguments what its value depends on, so that a read can fetch those tokens together with the entry. A wrong
  * prediction costs only time, since each load is verified. Immutable.
  *
- * <p>A call's <em>inputs</em> are its arguments, and then its key.
+ * <p>A call's <em>inputs</em> are its arguments, and then its key. A prediction is a set of {@link Dependency} strings: {@code product} is
+ * a whole table, and {@code product/id/17} its rows whose column {@code product/id} is 17.
  */
 record Plan(Set<Term> terms) {
 
@@ -30,10 +31,13 @@ record Plan(Set<Term> terms) {
     private static final int MAX_PARTS = 64;
 
     /**
-     * Predicts either a fixed {@link Dependency}, such as a table, or the rows in which the named column equals an input.
+     * One part of a prediction. {@code input} and {@code part} are indexes, or -1 for none, which gives three forms:
      *
-     * @param input an index; negative for a fixed dependency
-     * @param part the index of the input's element or field; negative for the input itself
+     * <ul>
+     *   <li>{@code ("product", -1, -1)}: this fixed dependency, whatever the inputs are.
+     *   <li>{@code ("product/id", 0, -1)}: the rows whose id equals input 0, or any of its elements if it is a collection.
+     *   <li>{@code ("product/id", 0, 2)}: the same for element or field 2 of input 0.
+     * </ul>
      */
     record Term(String name, int input, int part) {
 

@@ -87,8 +87,16 @@ record PostgresCatalog(PostgresQueries queries) {
         order by a.attnum""";
 
     /**
-     * Its columns are the components of {@link Table}. It avoids {@code pg_publication_tables}, which waits for tables that a migration has
-     * locked.
+     * Gives a {@link Table} for each root and each of its descendants. Columns, by the lines of the outer select: 0 oid, 1 rootOid, 2 name
+     * and 3 kind share the first. Each further column starts a line: 4 publishedRows, 5 hasFullIdentity, 6 identityPositions,
+     * 7 hasPrimaryKey, 8 hasColumnList, 9 hasGeneratedColumns, 10 hasUnpublishedIdentity, 11 fingerprint.
+     *
+     * <p>Column 4 avoids {@code pg_publication_tables}, which waits for tables that a migration has locked. Its cases, where {@code r} is
+     * the table's own entry in the publication: (1) the entry has a row filter; (2) the publication is for all tables, so an entry can only
+     * exclude the table; (3) the table or a partitioned ancestor is published, by name or by schema.
+     *
+     * <p>{@code to_jsonb(r) ->> 'x'} reads the column {@code r.x}, but gives null instead of an error on older servers that lack it:
+     * {@code prqual} (row filter) and {@code prattrs} (column list) came with PostgreSQL 15, and {@code pubgencols} with 18.
      */
     private static final String TABLE_TREE_QUERY = """
         with recursive tree(oid, root, depth) as (
@@ -120,6 +128,16 @@ record PostgresCatalog(PostgresQueries queries) {
     private static final String IN_SCHEMA =
             "a.relnamespace in (select pnnspid from pg_publication_namespace where pnpubid = p.oid)";
 
+    /**
+     * For {@link #fingerprintOfDependents}. A catalog row's {@code xmin} serves as its version, since DDL changes it. The steps:
+     *
+     * <ol>
+     *   <li>{@code relations}: the given tables, and the views over them at any depth, except temporary ones.
+     *   <li>{@code types}: the types of their columns, with the element, base and field types within those.
+     *   <li>{@code definitions}: the rewrite rules (which define views) and the row policies of the relations.
+     *   <li>{@code versions}: of the definitions, the functions that they call, and the types' enum labels and fields. These are hashed.
+     * </ol>
+     */
     private static final String DEPENDENTS_QUERY = """
         with recursive relations(oid) as (
           select unnest(?::oid[])

@@ -29,11 +29,18 @@ import org.jspecify.annotations.Nullable;
 /**
  * The tokens in Redis by which a log follower invalidates the entries of one cache. Thread-safe; valid for one set of rules and column kinds.
  *
- * <p>For each changed row, a follower deletes the entry under the row's canonical key, a <em>row token</em> and a <em>table token</em>.
- * An entry under another spelling or prefix carries the row token. An entry whose rows are unknown carries the table token.
+ * <p>The <em>root</em> is the keyspace of the cache's default namespace, say {@code shop}. With the rule {@code product(id)}, a change of
+ * row 17 deletes the root's entry {@code shop:~v2:17} directly. The keys of the tokens begin with {@code lockstep:cache:shop:~v2:}.
  *
- * <p>Every entry also carries the proof token. Its key has a hash of the rules and column kinds, so only a follower that computes the same
- * names extends it. The <em>root</em> is the keyspace of the cache's default namespace.
+ * <ul>
+ *   <li>Row token, <code>~row:{shop:~v2:17}</code>: for the row's entries under another spelling or prefix. It lives as long as their loads
+ *       and values. A follower deletes it when the row changes.
+ *   <li>Table token, {@code ~table:product}: for entries whose rows are unknown. It lives 100 times as long as a value, between an hour and
+ *       400 days. A follower deletes it when any row of the table changes.
+ *   <li>Proof token, {@code ~proof:HASH}: for every entry. It expires within the bound, unless a follower with the same hash of rules and
+ *       column kinds extends it. A follower deletes it to clear the cache.
+ *   <li>{@code ~unproven}: for entries that may come from a tenant's schema. It expires within the bound; no follower touches it.
+ * </ul>
  */
 public final class FollowerTokens implements Tokens {
     /** A key that may mean more rows depends on the whole table. */
@@ -93,6 +100,8 @@ public final class FollowerTokens implements Tokens {
         for (int i = 0; i < rules.size(); i++) {
             Rule rule = rules.get(i);
             if (rule.key() != null) {
+                // The kind only says how a reader fetches a token. CACHE is a plain GET, and a second command if the
+                // token is missing, as after a change of the table. TABLE would read or create it in one command.
                 tablesByName
                         .computeIfAbsent(
                                 rule.qualifiedTable(),
