@@ -261,12 +261,13 @@ public final class Spool implements AutoCloseable {
         }
     }
 
-    /** Returns whether the wait was interrupted. */
+    /** Lets pending writes finish, also in an interrupted thread. Clears the interrupt, and returns whether there was one. */
     private boolean stopHousekeeping() {
+        boolean interrupted = Thread.interrupted();
         housekeeping.shutdown();
         try {
             housekeeping.awaitTermination(60, TimeUnit.SECONDS);
-            return Thread.interrupted();
+            return interrupted;
         } catch (InterruptedException _) {
             return true;
         } finally {
