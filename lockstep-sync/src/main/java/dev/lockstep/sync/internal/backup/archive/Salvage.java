@@ -52,6 +52,9 @@ final class Salvage {
         }
     }
 
+    /** An offset in a run's stream, and the time at which the backup received it. */
+    private record StreamPoint(long offset, Instant arrivedAt) {}
+
     private Salvage() {}
 
     /** Takes all writes up to {@code until}, which may be {@link Instant#MAX}. Returns null if no snapshot is that old. */
@@ -63,49 +66,58 @@ final class Salvage {
                 .reversed());
 
         List<RestorePoint.Shard> shards = new ArrayList<>();
-        List<String> losses = new ArrayList<>(backup.damage());
         List<ShardCandidate> selected = new ArrayList<>();
-        Map<Path, String> damage = new LinkedHashMap<>();
+        Map<Path, String> readProblems = new LinkedHashMap<>();
         BitSet uncoveredSlots = SlotSets.all();
         Instant latest = Instant.EPOCH;
         for (ShardCandidate candidate : candidates) {
             ShardSlots slots = claimSlots(candidate, uncoveredSlots);
-            if (slots == null) {
-                continue;
+            if (slots != null) {
+                List<ServerFiles.Part> parts = candidate.run.filesUpTo(candidate.offset, readProblems::put);
+                shards.add(RestorePoint.Shard.of(candidate.run, parts, slots));
+                selected.add(candidate);
+                latest = candidate.completeUntil.isAfter(latest) ? candidate.completeUntil : latest;
             }
-            List<ServerFiles.Part> parts = candidate.run.filesUpTo(candidate.offset, damage::put);
-            shards.add(RestorePoint.Shard.of(candidate.run, parts, slots));
-            // The backup's damage list does not cover runs whose lost index had to be rebuilt.
-            Optional.ofNullable(candidate.run.damage())
-                    .map(Message::toString)
-                    .filter(text -> !losses.contains(text))
-                    .ifPresent(losses::add);
-            boolean isOneOfSeveral =
-                    candidate.slots == null ? candidates.size() > 1 : !candidate.slots.equals(ShardSlots.ALL);
-            losses.add("Writes to " + BackupRun.SHARD_PREFIX + candidate.run.shard() + " after "
-                    + candidate.completeUntil
-                    + (isOneOfSeveral ? ", and any keys that migrated to that shard after that time" : ""));
-            selected.add(candidate);
-            latest = candidate.completeUntil.isAfter(latest) ? candidate.completeUntil : latest;
         }
-        // If reading has revealed new damage, start again: that candidate ends earlier than assumed, and another run
-        // may now reach further. Files without markers do not count, since nothing shows where their damage begins.
-        List<Path> newlyDamaged = damage.keySet().stream()
+        // Files without markers do not count as new damage, since nothing shows where their damage begins.
+        List<Path> newlyDamaged = readProblems.keySet().stream()
                 .filter(file -> RunFile.hasMarkers(file)
                         && !backup.metadata().damagedFiles.contains(file))
                 .toList();
-        if (!newlyDamaged.isEmpty()) {
+        if (!newlyDamaged.isEmpty()) { // a candidate ends earlier than assumed, so another run may now reach further
             return findRestorePoint(backup.withDamaged(newlyDamaged), until);
         }
-        losses.addAll(damage.values());
-        if (!uncoveredSlots.isEmpty() && candidates.stream().allMatch(candidate -> candidate.slots != null)) {
-            losses.add("The keys in slots " + SlotRange.abbreviate(SlotRange.of(uncoveredSlots))
-                    + ", which have no usable snapshot, and any keys that were migrating to their shard");
-        }
+        List<String> losses = describeLosses(backup, candidates, selected, readProblems, uncoveredSlots);
         return shards.isEmpty()
                 ? null
                 : new RestorePoint(
                         latest, /* exact= */ false, /* name= */ null, shards, flushWarnings(selected), losses);
+    }
+
+    private static List<String> describeLosses(
+            BackupFolder backup,
+            List<ShardCandidate> all,
+            List<ShardCandidate> selected,
+            Map<Path, String> readProblems,
+            BitSet uncoveredSlots) {
+        List<String> losses = new ArrayList<>(backup.damage());
+        for (ShardCandidate candidate : selected) {
+            // The backup lists the damage of its runs, except for runs whose lost index had to be rebuilt.
+            Message damageOfRun = candidate.run.damage();
+            if (damageOfRun != null && !losses.contains(damageOfRun.toString())) {
+                losses.add(damageOfRun.toString());
+            }
+            boolean isOneOfSeveral = candidate.slots == null ? all.size() > 1 : !candidate.slots.equals(ShardSlots.ALL);
+            losses.add("Writes to " + BackupRun.SHARD_PREFIX + candidate.run.shard() + " after "
+                    + candidate.completeUntil
+                    + (isOneOfSeveral ? ", and any keys that migrated to that shard after that time" : ""));
+        }
+        losses.addAll(readProblems.values());
+        if (!uncoveredSlots.isEmpty() && all.stream().allMatch(candidate -> candidate.slots != null)) {
+            losses.add("The keys in slots " + SlotRange.abbreviate(SlotRange.of(uncoveredSlots))
+                    + ", which have no usable snapshot, and any keys that were migrating to their shard");
+        }
+        return losses;
     }
 
     /** Removes the candidate's slots from the uncovered ones, and returns them. Returns null if other shards have claimed all of them. */
@@ -190,31 +202,29 @@ final class Salvage {
         if (startedAfter(run, until) && !isMomentInRun) {
             return null;
         }
-        // Take the end of the run's intact part, or the last marker within the time limit if that comes first.
-        long end = Math.max(run.startOffset(), run.intactEndOffset());
-        long offset = end;
-        Instant arrivedAt = run.writtenAt(end);
-        EndMarker marker = run.writtenAt().isAfter(until) ? run.lastMarkerUpTo(until) : null;
-        if (marker != null && marker.offset() < end) {
-            offset = marker.offset();
-            arrivedAt = marker.time();
-        }
+        long intactEnd = Math.max(run.startOffset(), run.intactEndOffset());
+        StreamPoint arrived = lastArrivalUpTo(run, intactEnd, until);
         if (last == null) {
             return new ShardCandidate(
-                    run, offset, estimateCompleteUntil(run, files, offset, arrivedAt), null, Instant.EPOCH);
+                    run, arrived.offset, estimateCompleteUntil(run, files, arrived), null, Instant.EPOCH);
         }
-        // A moment may prove that further writes happened before the limit, although they arrived after it.
-        if (isMomentInRun && last.offset() > offset) {
-            offset = Math.min(end, last.offset());
-            arrivedAt = run.writtenAt(offset);
-        }
-        boolean endsAtMoment = isMomentInRun && last.offset() == offset;
-        return new ShardCandidate(
-                run,
-                offset,
-                endsAtMoment ? last.time : estimateCompleteUntil(run, files, offset, arrivedAt),
-                last.state.slots(),
-                last.time);
+        StreamPoint end = isMomentInRun ? extendToMoment(run, arrived, last, intactEnd) : arrived;
+        boolean endsAtMoment = isMomentInRun && last.offset() == end.offset;
+        Instant completeUntil = endsAtMoment ? last.time : estimateCompleteUntil(run, files, end);
+        return new ShardCandidate(run, end.offset, completeUntil, last.state.slots(), last.time);
+    }
+
+    /** The end of the run's intact part, or the last marker within the time limit if that comes first. */
+    private static StreamPoint lastArrivalUpTo(BackupRun run, long intactEnd, Instant until) throws IOException {
+        StreamPoint end = new StreamPoint(intactEnd, run.writtenAt(intactEnd));
+        EndMarker marker = run.writtenAt().isAfter(until) ? run.lastMarkerUpTo(until) : null;
+        return marker != null && marker.offset() < intactEnd ? new StreamPoint(marker.offset(), marker.time()) : end;
+    }
+
+    /** A moment may prove that further writes happened before the time limit, although they arrived after it. */
+    private static StreamPoint extendToMoment(BackupRun run, StreamPoint point, Observation moment, long intactEnd) {
+        long offset = Math.min(intactEnd, moment.offset());
+        return moment.offset() > point.offset ? new StreamPoint(offset, run.writtenAt(offset)) : point;
     }
 
     /**
@@ -222,20 +232,20 @@ final class Salvage {
      * which the offset arrived. After a slow snapshot or with a lagging stream, it is the later of the snapshot's creation and the last
      * observation at or below the offset.
      */
-    private static Instant estimateCompleteUntil(BackupRun run, List<MomentFile> files, long offset, Instant arrivedAt)
+    private static Instant estimateCompleteUntil(BackupRun run, List<MomentFile> files, StreamPoint end)
             throws IOException {
-        Observation atArrival = lastObservation(run, files, observation -> !observation.time.isAfter(arrivedAt));
-        if (offset > run.startOffset() && (atArrival == null || atArrival.offset() <= offset)) {
-            return arrivedAt;
+        Observation atArrival = lastObservation(run, files, observation -> !observation.time.isAfter(end.arrivedAt));
+        if (end.offset > run.startOffset() && (atArrival == null || atArrival.offset() <= end.offset)) {
+            return end.arrivedAt;
         }
-        Observation covered = lastObservation(
-                run, files, observation -> !observation.time.isAfter(arrivedAt) && observation.offset() <= offset);
+        Observation covered =
+                lastObservation(run, files, each -> !each.time.isAfter(end.arrivedAt) && each.offset() <= end.offset);
         Optional<Instant> snapshotTime = SnapshotOrigin.read(run.folder())
                 .map(SnapshotOrigin::createdAt)
-                .filter(time -> !time.isAfter(arrivedAt));
+                .filter(time -> !time.isAfter(end.arrivedAt));
         return Stream.concat(Stream.ofNullable(covered).map(Observation::time), snapshotTime.stream())
                 .max(Comparator.naturalOrder())
-                .orElse(arrivedAt);
+                .orElse(end.arrivedAt);
     }
 
     /**

@@ -39,8 +39,7 @@ final class FileRotation {
     void rotateIfDue(BackupFolder backup, Instant now) throws IOException {
         Duration elapsed = Duration.between(closedAt, now).abs();
         if (waitsForWrites) {
-            if (backup.latestTime().filter(closedAt::isBefore).isPresent()
-                    || elapsed.compareTo(MAX_WAIT_FOR_WRITES) > 0) {
+            if (hasWritesUpTo(backup, closedAt) || elapsed.compareTo(MAX_WAIT_FOR_WRITES) > 0) {
                 recorders.requestRotation();
                 waitsForWrites = false;
             }
@@ -48,7 +47,7 @@ final class FileRotation {
         }
         String lastName = backup.namedMoments().stream()
                 .map(BackupFolder.NamedMoment::name)
-                .filter(name -> !name.startsWith(MomentLog.AUTO_NAME_PREFIX + "-"))
+                .filter(FileRotation::triggersRotation)
                 .reduce(lastMomentNameAtClose, (earlier, later) -> later);
         if (elapsed.compareTo(interval) > 0
                 || !runsAtClose.equals(backup.latestRuns())
@@ -59,5 +58,15 @@ final class FileRotation {
             waitsForWrites = true;
             momentLog.closeCurrentFile();
         }
+    }
+
+    /** If a later moment is restorable, every shard's writes up to this time have arrived. */
+    private static boolean hasWritesUpTo(BackupFolder backup, Instant time) {
+        return backup.latestTime().filter(time::isBefore).isPresent();
+    }
+
+    /** Every named moment does, except the routine ones of {@code --moment-every}, whose names begin with "auto-". */
+    private static boolean triggersRotation(String momentName) {
+        return !momentName.startsWith(MomentLog.AUTO_NAME_PREFIX + "-");
     }
 }

@@ -26,8 +26,9 @@ import org.jspecify.annotations.Nullable;
  * Notices that another client has written to the target, as an application does that has moved there without a cut-over. The copy would
  * overwrite or delete those writes. Confined to one thread.
  *
- * <p>A copy that stops stores the target's numbers of keys and of write calls in the target. If either has grown by the next start, and
- * Lockstep's own metadata cannot explain that, another client has written. A running copy compares {@link Size}s while it is idle.
+ * <p>There are four kinds of evidence. A running copy calls {@link #record} if the target's {@link Size} grows while the copy is idle. The
+ * number of keys, or a server's write calls, may have grown since {@link #onStop} by more than Lockstep's own metadata explains. Finally, a
+ * server process that is new to the copy, and has never been a replica, may have had write calls.
  */
 public final class ForeignWrites {
 
@@ -43,7 +44,7 @@ public final class ForeignWrites {
     /**
      * How often a server process has run writes.
      *
-     * @param sets its SET and HSET calls, of which a stop or start sends fewer than {@link #MAX_OWN_CALLS}
+     * @param sets its SET and HSET calls minus its INCR calls. A stop or start adds fewer than {@link #MAX_OWN_CALLS}
      * @param other the writes that are not in {@link #OWN_COMMANDS}
      */
     private record Calls(long sets, long other) {
@@ -154,10 +155,11 @@ public final class ForeignWrites {
             return true;
         }
         Map<String, Calls> baseline = readBaseline();
-        return !baseline.isEmpty()
-                && readCalls().entrySet().stream()
-                        .anyMatch(server ->
-                                server.getValue().exceed(baseline.getOrDefault(server.getKey(), server.getValue())));
+        Map<String, Calls> current = baseline.isEmpty() ? Map.of() : readCalls();
+        return current.entrySet().stream().anyMatch(server -> {
+            Calls earlier = baseline.get(server.getKey());
+            return earlier != null && server.getValue().exceed(earlier);
+        });
     }
 
     /** The calls that each server had when the copy last wrote, by run ID. A server that is not listed cannot be judged. */

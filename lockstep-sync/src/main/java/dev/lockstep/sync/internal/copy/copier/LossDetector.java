@@ -32,13 +32,17 @@ import org.slf4j.LoggerFactory;
  * Finds out whether a source shard has come back without writes that the target has, before a full copy would remove them there. Confined
  * to one thread.
  *
- * <p>The replication IDs and offsets decide where they can. Otherwise the keys are compared. A <em>strict</em> comparison finds a loss if
- * more keys differ than the source has changed since it started. A failover may cost the last writes, so after one, and for a copy that has
- * never been live, the comparison finds a loss only if most keys are gone.
+ * <p>The replication IDs and offsets decide where they can. Otherwise the keys are compared. {@code findEvidence} has the rules in order.
  */
 public final class LossDetector {
 
     private static final Logger LOG = LoggerFactory.getLogger(LossDetector.class);
+
+    /** Both find a loss if most keys are gone. STRICT also does if more keys differ than the source has changed since its start. */
+    private enum Comparison {
+        LENIENT,
+        STRICT
+    }
 
     private final TargetAccess targetAccess;
     private final CopyOptions options;
@@ -87,7 +91,7 @@ public final class LossDetector {
     /** Describes the keys of the target that the primary lacks, if those are most of its slots' keys; otherwise null. It only reads. */
     public @Nullable String findMostKeysMissing(ServerConnection primary, BitSet slots)
             throws RetryLaterException, InterruptedException {
-        return compare(primary, primary.facts().version(), slots, /* isStrict= */ false);
+        return compare(primary, primary.facts().version(), slots, Comparison.LENIENT);
     }
 
     /** Why the primary seems to have lost writes, as a clause for the user; null if it does not. */
@@ -105,6 +109,13 @@ public final class LossDetector {
         }
         InfoText info = primary.call("INFO").info();
         SourceHistory history = SourceHistory.of(info);
+        // The process that was primary when the copy was live still has its data, even if its replication ID changed
+        // after repl-backlog-ttl without a replica. Without a record, though, slots may have come from a lost shard.
+        if (!records.isEmpty()
+                && !guard.hasRecordedLoss()
+                && guard.primariesWhenLive().stream().anyMatch(history.process()::isContinuationOf)) {
+            return null;
+        }
         Relation relation = relate(history, records);
         if (relation == Relation.CONTINUOUS) {
             return null;
@@ -115,29 +126,26 @@ public final class LossDetector {
         if (guard.hasRecordedLoss()) {
             return "an earlier run found that, and no server with those writes has taken over";
         }
-        // Until the copy has been live, the target may still hold keys that the user wants replaced.
+        // Without a run ID, nothing shows whether the primary has restarted at all.
         boolean hasRunId = !history.process().runId().isEmpty();
+        // Until the copy has been live, the target may still hold keys that the user wants replaced.
         if (!wasLive && (options.existing != Existing.FAIL || !hasRunId)) {
             return null;
         }
+        // The relation is now FAILOVER or UNKNOWN. A failover may cost the last writes, which is no reason to stop.
+        Comparison comparison =
+                relation == Relation.FAILOVER || !wasLive || !hasRunId ? Comparison.LENIENT : Comparison.STRICT;
         LOG.info("Source node {} has a new history; checking that it has the target's data", primary);
         try {
-            boolean isStrict = wasLive && hasRunId && relation == Relation.UNKNOWN;
-            return compare(primary, ServerVersion.of(info), slots, isStrict);
+            return compare(primary, ServerVersion.of(info), slots, comparison);
         } catch (ErrorReplyException e) {
             return "it has a new history, and its keys cannot be compared (" + e.error() + ")";
         }
     }
 
+    /** Judges by the replication IDs and offsets alone. */
     private Relation relate(SourceHistory history, List<ShardRecord> records)
             throws RetryLaterException, InterruptedException {
-        // The process that was primary when the copy was live still has its data, even if its replication ID changed
-        // after repl-backlog-ttl without a replica. Without a record, though, slots may have come from a lost shard.
-        if (!records.isEmpty()
-                && !guard.hasRecordedLoss()
-                && guard.primariesWhenLive().stream().anyMatch(history.process()::isContinuationOf)) {
-            return Relation.CONTINUOUS;
-        }
         for (ShardRecord record : records) {
             if (history.knows(record)) {
                 return history.relationTo(record, lastWriteOffset(record));
@@ -165,12 +173,15 @@ public final class LossDetector {
     }
 
     /** Scans the target, and looks each key up at the primary. Returns the evidence of a loss; null if there is none. */
-    private @Nullable String compare(ServerConnection primary, ServerVersion version, BitSet slots, boolean isStrict)
+    private @Nullable String compare(
+            ServerConnection primary, ServerVersion version, BitSet slots, Comparison comparison)
             throws RetryLaterException, InterruptedException {
         KeyComparison keys = new KeyComparison(primary, ExpiryQuery.of(version), targetAccess, clocks);
-        ChangeCounts counts = isStrict ? ChangeCounts.read(primary) : ChangeCounts.UNLIMITED;
+        // Only a strict comparison has counts, and checks the differences against them.
+        ChangeCounts counts = comparison == Comparison.STRICT ? ChangeCounts.read(primary) : null;
+        long targetKeys = target.keyCount();
         // Reading the values is pointless once the source's changes could explain all of them.
-        boolean comparesValues = counts.changes() < target.keyCount();
+        boolean comparesValues = counts != null && counts.changes() < targetKeys;
         TargetKeyScan scan = TargetKeyScan.of(
                 target,
                 slots,
@@ -178,7 +189,7 @@ public final class LossDetector {
                 (node, database, names) -> keys.add(node.connection(), database, names, comparesValues));
         for (boolean hasMore = true; hasMore; ) {
             hasMore = scan.scanNextPage();
-            if (!explains(counts, keys)) {
+            if (counts != null && !explains(counts, keys)) {
                 counts = ChangeCounts.read(primary); // applications write meanwhile
                 if (!explains(counts, keys)) {
                     return describe(keys) + ", which is more than it has changed since it started (if it was written to"

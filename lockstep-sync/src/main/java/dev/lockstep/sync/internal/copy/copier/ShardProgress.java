@@ -5,36 +5,23 @@ import dev.lockstep.sync.internal.transfer.source.PrimaryTimeline;
 import dev.lockstep.sync.internal.transfer.state.ShardRecord;
 import dev.lockstep.topology.Message;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * The mutable progress of one source shard's copy, from which its report, a {@code SyncProgress.Lane}, is built. It also notifies the
  * user's listener of phase changes and failures. The copy's thread writes it, and any thread may read it.
- *
- * <p>The lag of a PSYNC copy is the age of the oldest write that the target lacks. It is the larger of two measures: the time since a poll
- * of the primary first showed that write ({@code timeline}), and the time since the write arrived here ({@code arrivalSamples}).
  */
 public final class ShardProgress {
 
     private static final Logger LOG = LoggerFactory.getLogger(ShardProgress.class);
 
-    private static final long SAMPLE_INTERVAL_NANOS = 50_000_000;
-    private static final long NANOS_PER_MILLI = 1_000_000;
-
-    /** The end of the received stream at one time. */
-    private record Sample(long timeNanos, long endOffset) {}
-
     private final String shard;
     private final LongSupplier nanoClock;
     private final CopyEvents events;
-    private final PrimaryTimeline timeline;
-    /** When the unapplied parts of the stream arrived, oldest first. They show the lag even while the primary cannot be polled. */
-    private final ArrayDeque<Sample> arrivalSamples = new ArrayDeque<>();
+    private final ShardLag lag;
 
     // The figures of SyncProgress.Lane.
     private SyncProgress.Phase phase = SyncProgress.Phase.CONNECTING;
@@ -48,17 +35,10 @@ public final class ShardProgress {
     /** The number of commands and transactions applied, or of changed keys read by a key-by-key copy. */
     private long units;
 
-    private long lagMillis;
     private Message problem = Message.EMPTY;
-
-    /** When the oldest unapplied write arrived; null if there is none. From it the lag keeps growing while the thread is blocked. */
-    private @Nullable Long behindSinceNanos;
 
     /** The offset up to which the stream is applied. Its lag decides the phase, since a distant copy may always have keys to repair. */
     private long appliedOffset;
-
-    /** When the target last had all writes; null if unknown. The lag counts from it during a full copy, and before the first poll. */
-    private @Nullable Long syncedAtNanos;
 
     private long maxLiveLagMillis = Long.MAX_VALUE;
 
@@ -75,7 +55,7 @@ public final class ShardProgress {
     }
 
     public ShardProgress(String shard, LongSupplier nanoClock, CopyEvents events, PrimaryTimeline timeline) {
-        this.timeline = timeline;
+        this.lag = new ShardLag(timeline);
         this.shard = shard;
         this.nanoClock = nanoClock;
         this.events = events;
@@ -100,15 +80,12 @@ public final class ShardProgress {
             if (followsStream(phase) != followsStream(next)) {
                 furthestPosition = -1; // another snapshot or stream may have lower positions
             }
-            if (followsStream(phase) && !followsStream(next)) { // from now on, the lag counts from syncedAtNanos
-                PrimaryTimeline.Sample reached = timeline.lastSampleUpTo(consistentOffset);
-                if (reached != null) {
-                    syncedAtNanos = reached.sentNanos();
-                }
+            if (followsStream(phase) && !followsStream(next)) {
+                lag.onStreamLeft(consistentOffset);
             }
             phase = next;
             if (next == SyncProgress.Phase.FULL_COPY) {
-                arrivalSamples.clear(); // the stream after a new snapshot may have lower offsets
+                lag.onFullCopy();
             }
             problem = Message.EMPTY;
         }
@@ -123,26 +100,10 @@ public final class ShardProgress {
         return phase == SyncProgress.Phase.CATCH_UP || phase == SyncProgress.Phase.LIVE;
     }
 
-    private long currentLagMillis() {
-        if (!followsStream(phase)) {
-            return syncedAtNanos == null ? lagMillis : millisSince(syncedAtNanos);
-        }
-        long arrivalLagMillis = behindSinceNanos == null ? 0 : millisSince(behindSinceNanos);
-        return Math.max(arrivalLagMillis, primaryLagMillis(consistentOffset));
-    }
-
     private SyncProgress.Phase demoteIfLagging(SyncProgress.Phase recorded) {
-        return recorded == SyncProgress.Phase.LIVE && primaryLagMillis(appliedOffset) > maxLiveLagMillis
-                ? SyncProgress.Phase.CATCH_UP
-                : recorded;
-    }
-
-    /** The lag of an offset by the polls. If it precedes them all, the lag is at least the time since the target was in sync. */
-    private long primaryLagMillis(long offset) {
-        long polledMillis = timeline.lagMillis(offset);
-        return syncedAtNanos != null && timeline.lastSampleUpTo(offset) == null
-                ? Math.max(polledMillis, millisSince(syncedAtNanos))
-                : polledMillis;
+        boolean isLagging = recorded == SyncProgress.Phase.LIVE
+                && lag.millisByPolls(appliedOffset, nanoClock.getAsLong()) > maxLiveLagMillis;
+        return isLagging ? SyncProgress.Phase.CATCH_UP : recorded;
     }
 
     /** Sets the lag beyond which a live copy is shown as catching up, even while its thread is blocked. */
@@ -150,9 +111,8 @@ public final class ShardProgress {
         maxLiveLagMillis = millis;
     }
 
-    /** Records how long ago the target last had all writes. */
     public synchronized void setSyncedAgo(Duration ago) {
-        syncedAtNanos = nanoClock.getAsLong() - ago.toNanos();
+        lag.setSyncedAt(nanoClock.getAsLong() - ago.toNanos());
     }
 
     /**
@@ -164,11 +124,10 @@ public final class ShardProgress {
         consistentOffset = offset;
         appliedOffset = offset;
         if (afterFullCopy) {
-            syncedAtNanos = null;
+            lag.setSyncedAt(/* nanos= */ null);
         }
     }
 
-    /** Reports how many bytes and keys of the snapshot have been copied. */
     public synchronized void onSnapshotProgress(long bytes, long total, long copiedKeys) {
         snapshotBytes = bytes;
         snapshotTotal = total;
@@ -185,11 +144,6 @@ public final class ShardProgress {
      */
     public synchronized long onStreamProgress(
             long consistentOffset, long appliedOffset, long endOffset, long sessionUnits) {
-        long nowNanos = nanoClock.getAsLong();
-        updateArrivalSamples(appliedOffset, endOffset, nowNanos);
-        long lagNanos = appliedOffset >= endOffset || arrivalSamples.isEmpty()
-                ? 0
-                : nowNanos - arrivalSamples.peek().timeNanos();
         if (consistentOffset > this.consistentOffset) {
             reportedProblem = Message.EMPTY;
         }
@@ -199,20 +153,8 @@ public final class ShardProgress {
         this.appliedOffset = appliedOffset;
         this.consistentOffset = consistentOffset;
         receivedOffset = endOffset;
-        lagMillis = lagNanos / NANOS_PER_MILLI;
-        behindSinceNanos = consistentOffset >= endOffset && lagNanos == 0 ? null : (Long) (nowNanos - lagNanos);
         problem = Message.EMPTY;
-        return Math.max(lagMillis, primaryLagMillis(appliedOffset));
-    }
-
-    private void updateArrivalSamples(long appliedOffset, long endOffset, long nowNanos) {
-        Sample last = arrivalSamples.peekLast();
-        if (last == null || (nowNanos - last.timeNanos() >= SAMPLE_INTERVAL_NANOS && endOffset > last.endOffset())) {
-            arrivalSamples.add(new Sample(nowNanos, endOffset));
-        }
-        while (!arrivalSamples.isEmpty() && arrivalSamples.peek().endOffset() <= appliedOffset) {
-            arrivalSamples.remove();
-        }
+        return lag.update(consistentOffset, appliedOffset, endOffset, nanoClock.getAsLong());
     }
 
     /** Counts a key that a key-by-key copy read because the source reported a change. */
@@ -287,7 +229,7 @@ public final class ShardProgress {
             furthestPosition = appliedOffset + snapshotBytes;
             furthestPositionNanos = nanoClock.getAsLong();
         }
-        return millisSince(furthestPositionNanos) < 1_000;
+        return nanoClock.getAsLong() - furthestPositionNanos < Duration.ofSeconds(1).toNanos();
     }
 
     /** How much of a snapshot and its stream, which has arrived from {@code startOffset} to {@code endOffset}, is not applied yet. */
@@ -320,8 +262,9 @@ public final class ShardProgress {
         boolean isOnlyDelayed = stallReason.isEmpty() && phase == SyncProgress.Phase.CATCH_UP && !delayReason.isEmpty();
         Message shown = isOnlyDelayed ? delayReason : stallReason;
         long endOffset = followsStream(phase) ? Math.max(receivedOffset, sourceOffset) : receivedOffset;
-        // A primary that cannot be reached may still take writes, so a long silence counts as lag.
-        long silenceMillis = followsStream(phase) && !stallReason.isEmpty() ? timeline.silenceMillis() : 0;
+        long lagMillis = followsStream(phase)
+                ? lag.millisWithStream(consistentOffset, /* isStalled= */ !stallReason.isEmpty(), nanoClock.getAsLong())
+                : lag.millisWithoutStream(nanoClock.getAsLong());
         return new SyncProgress.Lane(
                 shard,
                 demoteIfLagging(phase),
@@ -331,14 +274,10 @@ public final class ShardProgress {
                 consistentOffset,
                 endOffset,
                 units,
-                Math.max(currentLagMillis(), silenceMillis > PrimaryTimeline.OVERDUE_MILLIS ? silenceMillis : 0),
+                lagMillis,
                 shown.toString(),
                 isOnlyDelayed,
                 shown,
                 awaitsSnapshot && phase == SyncProgress.Phase.CONNECTING);
-    }
-
-    private long millisSince(long nanos) {
-        return (nanoClock.getAsLong() - nanos) / NANOS_PER_MILLI;
     }
 }

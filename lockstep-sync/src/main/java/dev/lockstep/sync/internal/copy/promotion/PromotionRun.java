@@ -72,6 +72,11 @@ public final class PromotionRun {
             boolean ignoresLiveSource,
             List<Path> spools) {}
 
+    private record Outcome(
+            StandbyState state,
+            List<String> refusals,
+            @Nullable Instant promotedAt) {}
+
     private final ServerAccess target;
     private final Options options;
     private final MetadataKeys keys;
@@ -128,6 +133,7 @@ public final class PromotionRun {
         }
     }
 
+    /** @param hasTargetFailed after an outage of the target, processes get longer to reconnect before they count as dead */
     private PromotionResult promote(TargetNodes primaries, boolean hasTargetFailed)
             throws RetryLaterException, InterruptedException {
         TargetStore store = new TargetStore(primaries);
@@ -136,24 +142,15 @@ public final class PromotionRun {
         String source = describeSource(copy, new CopyMetadata(store).read(CopyMetadata.Field.SOURCE));
         try (CopyProcesses processes = new CopyProcesses(store.connection(), keys, clocks.nanos(), progress);
                 SpoolReplayStep spools = new SpoolReplayStep(options.spools(), newSpoolReplay.get())) {
-            List<String> refusals = new ArrayList<>(checkAndDrain(primaries, processes, spools, hasTargetFailed));
+            List<String> earlyRefusals = checkAndDrain(primaries, processes, spools, hasTargetFailed);
             StandbyState state = inspect(primaries);
-            Instant promotedAt = null;
-            boolean mayBecomeComplete = spools.hasSpools();
-            if (refusals.isEmpty() && !options.isDryRun() && (isCompleteEnough(state) || mayBecomeComplete)) {
-                CopyParts parts = newParts(selection, /* takesOver= */ true);
-                try (LeaseKeeper lease = LeaseKeeper.start(parts.targetAccess(), parts.lease(), parts.options())) {
-                    refusals.addAll(spools.apply(parts, store.connection(), options.acceptsIncomplete(), progress));
-                    try (TargetNodes writer = parts.targetAccess().connect()) { // fences all processes of the copy
-                        state = inspect(writer); // only now can nobody change it
-                        if (refusals.isEmpty() && isCompleteEnough(state)) {
-                            promotedAt = commit(writer, parts, source, state);
-                            finish(writer, parts, lease, state);
-                        }
-                    }
-                }
-            }
-            if (promotedAt == null && !isCompleteEnough(state)) {
+            // A takeover ends the running processes, so it needs a prospect of success. Spools may complete the copy.
+            boolean maySucceed = earlyRefusals.isEmpty() && (isCompleteEnough(state) || spools.hasSpools());
+            Outcome outcome = maySucceed && !options.isDryRun()
+                    ? takeOver(selection, source, spools, store)
+                    : new Outcome(state, earlyRefusals, /* promotedAt= */ null);
+            List<String> refusals = new ArrayList<>(outcome.refusals());
+            if (outcome.promotedAt() == null && !isCompleteEnough(outcome.state())) { // only explains the refusal
                 boolean hasDataToApply = processes.backlog().isAdvancing() || spools.hasSpools();
                 boolean mayFinish = options.isDryRun() && refusals.isEmpty() && hasDataToApply;
                 refusals.add(PromotionChecks.refuseIncomplete(mayFinish));
@@ -162,12 +159,30 @@ public final class PromotionRun {
             warnings.addAll(spools.warnings());
             return new PromotionResult(
                     source,
-                    promotedAt,
-                    state.shards(),
+                    outcome.promotedAt(),
+                    outcome.state().shards(),
                     countSuspectKeys(store.connection()),
                     processes.unappliedBytes() + spools.unappliedBytes(),
                     refusals,
                     warnings);
+        }
+    }
+
+    /** Takes the lease and applies the dead processes' spools. It then promotes the target, if its final state allows that. */
+    private Outcome takeOver(KeySelection selection, String source, SpoolReplayStep spools, TargetStore store)
+            throws RetryLaterException, InterruptedException {
+        CopyParts parts = newParts(selection, /* takesOver= */ true);
+        try (LeaseKeeper lease = LeaseKeeper.start(parts.targetAccess(), parts.lease(), parts.options())) {
+            List<String> refusals = spools.apply(parts, store.connection(), options.acceptsIncomplete(), progress);
+            try (TargetNodes writer = parts.targetAccess().connect()) { // fences all processes of the copy
+                StandbyState finalState = inspect(writer); // only now can nobody change it
+                if (!refusals.isEmpty() || !isCompleteEnough(finalState)) {
+                    return new Outcome(finalState, refusals, /* promotedAt= */ null);
+                }
+                Instant promotedAt = commit(writer, parts, source, finalState);
+                finish(writer, parts, lease, finalState);
+                return new Outcome(finalState, refusals, promotedAt);
+            }
         }
     }
 

@@ -9,8 +9,15 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Finds, in the stream of a shard that has given slots away, the single-key deletions that no other write to their slot follows. Only
- * these can be Valkey's cleanup after an atomic migration. Confined to one thread.
+ * Finds, in the stream of a shard that has given slots away, the <em>trailing</em> deletions: the single-key deletions that no other write
+ * to their slot follows. Confined to one thread.
+ *
+ * <p>After an atomic migration, Valkey deletes the moved keys from their former shard, and replicates this <em>cleanup</em> as ordinary
+ * deletions, which the target must not apply. Only trailing deletions can belong to it. If all keys of {@code DEL a; SET b 1; DEL b; DEL c}
+ * are in one slot, the last two deletions are trailing.
+ *
+ * <p>An unknown command, such as a module's, does not show its slot. It never runs within a cleanup, but may follow one. So it counts as a
+ * write to a slot only if another deletion in that slot follows it.
  */
 final class TrailingDeletes {
 
@@ -45,9 +52,11 @@ final class TrailingDeletes {
             } else if (slot >= 0 && slots.get(slot)) {
                 if (isSingleDelete(unit)) {
                     lastOffset = unit.endOffset();
-                    // An unknown command may write any slot, and never runs within a cleanup, so the run starts anew.
-                    firstOffsets.merge(
-                            slot, lastOffset, (first, current) -> first < lastUnknownOffset ? current : first);
+                    Long first = firstOffsets.get(slot);
+                    boolean followsUnknownCommand = first != null && first < lastUnknownOffset;
+                    if (first == null || followsUnknownCommand) {
+                        firstOffsets.put(slot, lastOffset);
+                    }
                 } else {
                     firstOffsets.remove(slot);
                 }

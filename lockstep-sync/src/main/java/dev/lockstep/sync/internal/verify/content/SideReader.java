@@ -66,17 +66,15 @@ public final class SideReader {
         @Nullable
         Redirect redirect;
 
+        // What the key has asked for in its latest round. Only Batch.add sets these.
         List<ReadCommand> sentCommands = List.of();
+        boolean needsServerTime;
 
         Pending(KeyReadState<?> reading) {
             this.reading = reading;
         }
 
-        /**
-         * Starts over with a new state, so that late replies cannot affect it.
-         *
-         * @param to the redirect to follow; null to route by the topology
-         */
+        /** Starts over with a new state, so that late replies cannot affect it. Without a redirect, the topology routes the key. */
         void restart(@Nullable Redirect to) {
             reading = reading.fresh();
             redirect = to;
@@ -114,7 +112,6 @@ public final class SideReader {
         return states;
     }
 
-    /** The keys that do not exist. */
     public List<byte[]> missing(List<byte[]> keys) throws InterruptedException {
         List<KeyReadState<ElementSink>> readings = new ArrayList<>(keys.size());
         keys.forEach(key -> readings.add(KeyReadState.ofPresence(key, hashKey)));
@@ -194,47 +191,52 @@ public final class SideReader {
         }
         List<Pipeline> pipelines = new ArrayList<>();
         batches.values().forEach(batch -> batch.addPipeline(pipelines));
-        Pipeline.runAll(pipelines);
+        Pipeline.runAll(pipelines); // each command passes its reply to its key's KeyReadState
         for (Batch batch : batches.values()) {
-            String problem = batch.processReplies();
+            String problem = batch.finish();
             failure = problem == null ? failure : problem;
         }
         return failure;
     }
 
     private NodeAddress serverOf(Pending pending) {
-        Redirect redirect = pending.redirect;
-        NodeAddress redirectAddress = redirect == null ? null : redirect.address();
+        NodeAddress redirectAddress = pending.redirect == null ? null : pending.redirect.address();
         return redirectAddress == null ? side.route(pending.reading.key()) : side.translated(redirectAddress);
     }
 
-    /** The commands that one round sends to one server. It has either a {@code node}, or the reason why that is {@code unreachable}. */
+    /** How far a batch has got with its server. */
+    private sealed interface Link {
+        record Unreachable(RedisException cause) implements Link {}
+
+        record Connected(ReadConnection node) implements Link {}
+
+        record Pipelined(Pipeline pipeline) implements Link {}
+    }
+
+    /** The commands that one round sends to one server. */
     private final class Batch {
         private final NodeAddress address;
         private final List<Pending> keys = new ArrayList<>();
-        private final List<Pending> needingServerTime = new ArrayList<>();
         private final List<ReadCommand> commands = new ArrayList<>();
         private final ServerTime time = new ServerTime();
-        private @Nullable ReadConnection node;
-        private @Nullable RedisException unreachable;
-        private @Nullable Pipeline pipeline;
+        private Link link;
 
         Batch(NodeAddress address) throws InterruptedException {
             this.address = address;
             try {
-                node = side.connection(address, database);
+                link = new Link.Connected(side.connection(address, database));
             } catch (RedisException e) {
-                unreachable = e;
+                link = new Link.Unreachable(e);
             }
         }
 
         /** Adds a key's next commands, and returns the estimated size of their replies. A key that has none is marked as finished. */
         long add(Pending pending, long bytesLeft) {
-            if (node == null) {
-                keys.add(pending); // processReplies restarts it
+            if (!(link instanceof Link.Connected(ReadConnection node))) {
+                keys.add(pending); // finish restarts it
                 return 0;
             }
-            boolean needsServerTime = pending.reading.needsServerTime();
+            pending.needsServerTime = pending.reading.needsServerTime();
             pending.sentCommands = pending.reading.nextCommands(
                     node.traits().limitedTo(fieldExpiry, streamCounters),
                     ReadBudget.of(bytesLeft, node.roundTripTime(), expectedStringBytes));
@@ -243,9 +245,6 @@ public final class SideReader {
                 return 0;
             }
             keys.add(pending);
-            if (needsServerTime) {
-                needingServerTime.add(pending);
-            }
             for (ReadCommand readCommand : pending.sentCommands) {
                 if (pending.redirect != null && pending.redirect.asking()) {
                     commands.add(ReadCommand.asking());
@@ -256,49 +255,48 @@ public final class SideReader {
         }
 
         void addPipeline(List<Pipeline> pipelines) {
-            if (node != null) {
+            if (link instanceof Link.Connected(ReadConnection node)) {
                 // TIME before and after the batch dates the replies, which is needed to interpret expiry times.
-                if (!needingServerTime.isEmpty()) {
+                if (keys.stream().anyMatch(pending -> pending.needsServerTime)) {
                     time.surround(commands);
                 }
-                pipeline = new Pipeline(node, commands);
+                Pipeline pipeline = new Pipeline(node, commands);
                 pipelines.add(pipeline);
+                link = new Link.Pipelined(pipeline);
             }
         }
 
-        /** Takes the outcome, once the pipeline has run. Returns a failure as text; null if there was none. */
+        /** Gives the keys the server's time, and handles errors. Returns a failure as text; null if there was none. */
         @Nullable
-        String processReplies() {
-            RedisException lost = pipeline == null ? unreachable : pipeline.failure();
+        String finish() {
+            RedisException lost = switch (link) {
+                case Link.Unreachable unreachable -> unreachable.cause();
+                case Link.Pipelined pipelined -> pipelined.pipeline().failure();
+                case Link.Connected _ -> throw new IllegalStateException("the batch has not been sent");
+            };
             if (lost != null) {
                 side.suspect(address, "the key could not be read"); // makes the topology watcher check the server
                 keys.forEach(pending -> pending.restart(/* to= */ null));
                 return lost.getMessage();
             }
-            for (Pending pending : needingServerTime) {
-                pending.reading.setServerTime(time.beforeMillis(), time.afterMillis());
-                // A TTL is useless without the time, so a refused TIME must count as a refusal of this key's commands.
-                if (pending.reading.hasRelativeExpiry()) {
-                    pending.sentCommands = new ArrayList<>(pending.sentCommands);
-                    pending.sentCommands.addAll(time.commands());
-                }
-            }
             String failure = null;
             for (Pending pending : keys) {
-                String problem = handleRefusals(address, pending);
+                ReadCommand refused = firstRefused(pending.sentCommands);
+                if (pending.needsServerTime) {
+                    pending.reading.setServerTime(time.beforeMillis(), time.afterMillis());
+                    if (refused == null && pending.reading.hasRelativeExpiry()) {
+                        refused = firstRefused(time.commands()); // a TTL is useless without the time
+                    }
+                }
+                String problem = refused == null ? null : handleRefusal(address, pending, refused);
                 failure = problem == null ? failure : problem;
             }
             return failure;
         }
     }
 
-    /** Handles the error replies to one key's commands. Returns a failure as text; null if there was none. */
-    private @Nullable String handleRefusals(NodeAddress address, Pending pending) {
-        ReadCommand refused = firstRefused(pending.sentCommands);
-        pending.sentCommands = List.of();
-        if (refused == null) {
-            return null;
-        }
+    /** Restarts the key, or throws if the refusal is lasting. Returns a failure as text; null if the key has only changed. */
+    private @Nullable String handleRefusal(NodeAddress address, Pending pending, ReadCommand refused) {
         String refusal = Objects.requireNonNull(refused.refusal());
         Redirect redirect = Redirect.of(refusal, address);
         if (redirect != null) {
