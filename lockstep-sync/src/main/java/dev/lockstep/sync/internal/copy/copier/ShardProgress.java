@@ -229,7 +229,8 @@ public final class ShardProgress {
             furthestPosition = appliedOffset + snapshotBytes;
             furthestPositionNanos = nanoClock.getAsLong();
         }
-        return nanoClock.getAsLong() - furthestPositionNanos < Duration.ofSeconds(1).toNanos();
+        return nanoClock.getAsLong() - furthestPositionNanos
+                < Duration.ofSeconds(1).toNanos();
     }
 
     /** How much of a snapshot and its stream, which has arrived from {@code startOffset} to {@code endOffset}, is not applied yet. */
