@@ -18,7 +18,7 @@ class DeployedMetersTest {
 
     /** A meter's name is the first text in the call that makes it, with or without a prefix that its class adds. */
     private static final Pattern METER =
-            Pattern.compile("\\b(?:builder|add|counter|gauge|flag|seconds)\\(\\s*(?:registry,\\s*)?\"([a-z.]+)\"");
+            Pattern.compile("\\b(?:builder|add|counter|gauge|flag|seconds|age)\\(\\s*(?:registry,\\s*)?\"([a-z.]+)\"");
 
     private static final Pattern PREFIX = Pattern.compile("\"lockstep\\.((?:readthrough|proxy)\\.)\" \\+");
 
