@@ -30,7 +30,7 @@ public final class Disk {
         }
     }
 
-    /** Writes a file that only its owner can read under a temporary name, fsyncs it, and renames it over this one. */
+    /** Writes a file that only its owner can read under a temporary name, and renames it over this one. Both survive a power loss. */
     public static void replaceAtomically(Path file, ByteBuffer content) throws IOException {
         Path draft = file.resolveSibling(file.getFileName() + ".tmp");
         try (FileChannel channel = OwnerOnly.open(
@@ -39,6 +39,7 @@ public final class Disk {
             channel.force(true);
         }
         AtomicRename.rename(draft, file);
+        forceDirectory(file.resolveSibling("."));
     }
 
     /** Writes all remaining bytes. */

@@ -96,7 +96,6 @@ public record SpoolRecord(StreamStart origin, long snapshotBytes, String id, Lis
         String content = String.join("\n", lines) + "\n";
         String text = content + "crc32c " + checksum(content) + "\n";
         Disk.replaceAtomically(folder.resolve(FILE), StandardCharsets.US_ASCII.encode(text));
-        Disk.forceDirectory(folder);
     }
 
     /** Reads the record in a folder; throws if it is missing or damaged. */
