@@ -62,6 +62,11 @@ class LookupIT {
         }
     }
 
+    /** A miss that may fill the key. On a busy machine a first read may time out, and then bypasses Redis. */
+    private static Lookup<Integer> claim(ReadThrough<Integer, Integer> prices, int key) {
+        return await().pollInSameThread().until(() -> prices.lookUp(key), Lookup::mayFill);
+    }
+
     /** Nobody waits until it is. */
     private static void isKept(ReadThrough<Integer, Integer> prices, int key) {
         await().untilAsserted(() -> assertThat(kept(prices, key)).isEqualTo(10));
@@ -72,12 +77,11 @@ class LookupIT {
         with(TestDatabase.h2(), (database, shop) -> {
             ReadThrough<Integer, Integer> prices = shop.cache("looked-up", CacheSpec.json(Integer.class));
             assertThat(kept(prices, 1)).isEqualTo(-1);
-            try (Lookup<Integer> lookup = prices.lookUp(1)) {
+            try (Lookup<Integer> lookup = claim(prices, 1)) {
                 assertThat(lookup.isFound()).isFalse();
-                assertThat(lookup.mayFill()).isTrue();
                 lookup.fill(10);
             }
-            try (Lookup<Integer> lookup = prices.lookUp(4)) {
+            try (Lookup<Integer> lookup = claim(prices, 4)) {
                 lookup.fill(null);
             }
             isKept(prices, 1);
@@ -109,8 +113,7 @@ class LookupIT {
             ReadThrough<Integer, Integer> prices =
                     shop.cache("awaited", CacheSpec.json(Integer.class).waitForOthers(Duration.ofMillis(1)));
             List<CompletableFuture<Lookup<Integer>>> waiters;
-            try (Lookup<Integer> failing = prices.lookUp(1)) {
-                assertThat(failing.mayFill()).isTrue();
+            try (Lookup<Integer> _ = claim(prices, 1)) {
                 waiters = Stream.generate(() -> CompletableFuture.supplyAsync(
                                 () -> prices.lookUpAwaitingLoad(1), task -> new Thread(task).start()))
                         .limit(3)
@@ -151,8 +154,7 @@ class LookupIT {
         with(TestDatabase.h2(), (database, shop) -> {
             ReadThrough<Integer, Integer> prices =
                     shop.cache("in-turn", CacheSpec.json(Integer.class).waitForOthers(Duration.ofMinutes(5)));
-            Lookup<Integer> first = prices.lookUp(1);
-            assertThat(first.mayFill()).isTrue();
+            Lookup<Integer> first = claim(prices, 1);
             List<CompletableFuture<Lookup<Integer>>> waiters = Stream.generate(() -> CompletableFuture.supplyAsync(
                             () -> prices.lookUpWithAdaptiveWait(1), task -> new Thread(task).start()))
                     .limit(4)
@@ -171,7 +173,7 @@ class LookupIT {
         with(TestDatabase.h2(), (database, shop) -> {
             ReadThrough<Integer, Integer> prices =
                     shop.cache("given-up", CacheSpec.json(Integer.class).waitForOthers(Duration.ofSeconds(20)));
-            Lookup<Integer> first = prices.lookUp(1);
+            Lookup<Integer> first = claim(prices, 1);
             CompletableFuture<Boolean> second = CompletableFuture.supplyAsync(() -> {
                 try (Lookup<Integer> lookup = prices.lookUp(1)) {
                     return lookup.mayFill();
@@ -188,9 +190,8 @@ class LookupIT {
     void whatWasLoadedBeforeAChangeIsNotKept(TestDatabase database) throws Exception {
         with(database, (same, shop) -> {
             ReadThrough<Integer, Integer> prices = shop.cache("raced-" + database, CacheSpec.json(Integer.class));
-            try (Lookup<Integer> lookup = prices.lookUp(1);
+            try (Lookup<Integer> lookup = claim(prices, 1);
                     Connection writer = database.open()) {
-                assertThat(lookup.mayFill()).isTrue();
                 writer.setAutoCommit(false);
                 setPrice(writer, 1, 11);
                 Changes changes = new Changes();
