@@ -192,6 +192,7 @@ class CommandsIT {
                 .isInstanceOf(UnsupportedOperationException.class)
                 .hasMessage("MULTI is not allowed on a shared connection: it requires a dedicated connection. Use"
                         + " Lockstep.exclusive()");
+        assertThatThrownBy(shared::exec).hasMessageContaining("must follow MULTI");
         assertThatThrownBy(() -> shared.watch("key")).hasMessageContaining("Lockstep.exclusive()");
         assertThatThrownBy(() -> shared.select(3)).hasMessageContaining("Lockstep.exclusive()");
         assertThatThrownBy(() -> shared.waitForReplication(1, 10)).hasMessageContaining("Lockstep.exclusive()");

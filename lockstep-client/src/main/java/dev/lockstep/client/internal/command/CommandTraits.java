@@ -118,7 +118,8 @@ public record CommandTraits(
         add(Access.ROLE_CHANGE, "REPLICAOF SLAVEOF");
         String exclusive = "it requires a dedicated connection. Use Lockstep.exclusive()";
         addRefused(Access.PREAMBLE, exclusive, "MULTI WATCH SELECT");
-        addRefused(Access.WRITE, exclusive, "EXEC DISCARD UNWATCH WAIT WAITAOF");
+        addRefused(Access.WRITE, exclusive, "UNWATCH WAIT WAITAOF");
+        addRefused(Access.WRITE, "it must follow MULTI on a dedicated one. See Lockstep.exclusive()", "EXEC DISCARD");
         addRefused(
                 Access.WRITE,
                 "it requires a dedicated connection. Use Lockstep.pubSub()",
