@@ -113,7 +113,7 @@ class ShopTest {
             meanwhile.get(30, TimeUnit.SECONDS);
         }
         // A key that changed so often may go past the cache for some seconds.
-        await().atMost(Duration.ofSeconds(20)).until(() -> catalogue.price(17) == 49 && template.hasKey("catalogue:17"));
+        await().atMost(Duration.ofSeconds(20)).until(() -> catalogue.price(17) == 49 && template.hasKey("catalogue:~v2:17"));
     }
 
     @Test
