@@ -62,8 +62,10 @@ class GuardRolesIT {
             former.kill();
             String older = group + withLog(former);
             guard(older).with(3, "may lack writes");
-            sentinels.forEach(sentinel -> downAfter(sentinel, 1000));
+            // Sentinel never elects a replica whose link broke ten such periods earlier, and the guard may be slow.
+            sentinels.forEach(sentinel -> downAfter(sentinel, 6000));
             until(() -> sentinels.stream().allMatch(sentinel -> info(sentinel).contains("=" + address(promoted))));
+            sentinels.forEach(sentinel -> downAfter(sentinel, 1000));
             promoted.command("SET", "newer", "value");
             promoted.kill();
             String newer = group + withLog(promoted);
