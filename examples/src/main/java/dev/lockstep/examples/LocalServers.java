@@ -27,7 +27,7 @@ public final class LocalServers {
                 LocalDatabase database = LocalDatabase.postgresql();
                 Connection admin = DriverManager.getConnection(database.url("postgres"));
                 Statement sql = admin.createStatement()) {
-            sql.execute("create user shop");
+            sql.execute("create user shop; grant create on schema public to shop");
             writeAddresses(redis, database);
             System.out.println("Ready. Type SQL for PostgreSQL, or kill to kill the Redis primary. Ctrl-D stops all.");
             BufferedReader input = new BufferedReader(new InputStreamReader(System.in, UTF_8));
