@@ -233,7 +233,7 @@ class SyncServiceIT {
             String to = target.uri() + SLOW;
             Run run = Run.of("sync", "--spool", spool, "--from", from, "--to", to);
             assertThat(run.err()).contains("NOREPLICAS");
-            assertThat(run.code()).as("as released").isEqualTo(1);
+            assertThat(run.code()).isEqualTo(4);
 
             try (Child service =
                     Child.start(temp, Map.of(), "sync", "--log", "--spool", spool, "--from", from, "--to", to)) {
