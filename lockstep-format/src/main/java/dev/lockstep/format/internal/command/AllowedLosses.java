@@ -19,7 +19,7 @@ public final class AllowedLosses {
     private final Consumer<String> warnings;
     private final Set<Loss> unwarned = EnumSet.noneOf(Loss.class);
 
-    /** @param warnings is told of each kind of loss once; {@link #warn} and {@link #convertPayload} may repeat a warning */
+    /** @param warnings receives one warning for each kind of loss; {@link #warn} and {@link #convertPayload} may repeat a warning */
     public AllowedLosses(Set<Loss> allowed, Consumer<String> warnings) {
         this.allowed = Set.copyOf(allowed);
         this.warnings = warnings;

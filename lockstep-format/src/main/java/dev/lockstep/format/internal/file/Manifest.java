@@ -23,7 +23,7 @@ import java.util.regex.Pattern;
  */
 public record Manifest(List<Entry> entries) {
 
-    private static final int USUAL_FILE_BYTES = 64 << 10;
+    private static final int INITIAL_READ_BYTES = 64 << 10;
     private static final int MAX_FILE_BYTES = 16 << 20;
     /** Groups: 1 a double-quoted token, 2 a single-quoted token, 3 a bare token. */
     private static final Pattern TOKEN = Pattern.compile("\"((?:[^\"\\\\]|\\\\.)*+)\"|'([^']*)'|(\\S+)");
@@ -36,8 +36,8 @@ public record Manifest(List<Entry> entries) {
     /** @throws OperatorNeededException if it cannot be read, or is no manifest */
     public static Manifest read(Path path) {
         try (DataFile file = DataFile.open(path)) {
-            byte[] bytes = file.readBytes(0, USUAL_FILE_BYTES); // spares most manifests the large buffer
-            return parse(path, bytes.length < USUAL_FILE_BYTES ? bytes : file.readBytes(0, MAX_FILE_BYTES));
+            byte[] bytes = file.readBytes(0, INITIAL_READ_BYTES); // spares most manifests the large buffer
+            return parse(path, bytes.length < INITIAL_READ_BYTES ? bytes : file.readBytes(0, MAX_FILE_BYTES));
         } catch (IOException e) {
             throw DataFile.unreadable(path, e);
         }

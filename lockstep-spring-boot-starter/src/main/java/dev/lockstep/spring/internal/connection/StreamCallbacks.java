@@ -74,7 +74,7 @@ public final class StreamCallbacks {
             }
         }
 
-        /** Polls until the lane's thread takes the delivery, or blocks. Whoever sets {@code taken} runs the delivery. */
+        /** Polls until the lane's thread takes the delivery or is blocked. The thread that sets {@code taken} runs the delivery. */
         private void divertIfBlocked(Runnable delivery, AtomicBoolean taken) {
             while (!taken.get()) {
                 Thread current = deliveringThread;

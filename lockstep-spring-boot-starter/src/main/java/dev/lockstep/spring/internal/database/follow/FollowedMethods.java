@@ -28,7 +28,7 @@ import org.springframework.util.PatternMatchUtils;
  * Knows which follow rules apply to each {@code @Cacheable} method of a cache. With the rule {@code product(id)}, a changed row evicts only
  * its own key of {@code findById(id)}. A method to which no rule of a table applies loses all its values at any change of that table.
  *
- * <p>{@link RuleMatcher} compares each method with all others, so the rules are assigned anew whenever a method is registered. Thread-safe.
+ * <p>{@link RuleMatcher} compares each method with all others, so registering a method reassigns all rules. Thread-safe.
  */
 public final class FollowedMethods {
 

@@ -66,7 +66,7 @@ public final class DataSourceWatcher implements BeanPostProcessor {
     /** A JdbcClient has a NamedParameterJdbcTemplate, which has the JdbcTemplate. */
     private static final int MAX_TEMPLATE_DEPTH = 3;
 
-    /** The databases that have caches. Each is told about every pool, and its {@code routes} keep the pools that may lead to it. */
+    /** The databases that have caches. The watcher offers every pool to each; its {@code routes} keep those that may lead to it. */
     private final List<JdbcSource> sources = new CopyOnWriteArrayList<>();
 
     /** The DataSources that have been wrapped. Guarded by this. */

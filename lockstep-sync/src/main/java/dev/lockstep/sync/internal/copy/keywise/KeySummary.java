@@ -25,7 +25,7 @@ record KeySummary(@Nullable Long digest, int maxPending, long bytes) {
      * entries.
      *
      * The digest leaves out the stream's entries, since the feeds report their changes. It also leaves out when a consumer was last
-     * seen: each poll changes that time, and not even a replica is told of it. */
+     * seen: each poll changes that time, and Redis does not replicate that change. */
 
     /** Stands for a key whose summary has not been read. */
     static final KeySummary NONE = new KeySummary(null, 0, 0);

@@ -36,7 +36,7 @@ final class ReusedKeys {
     /** Reads from a unit up to an offset, and returns whether the spool reaches that far. Units must come in stream order. */
     boolean readAhead(ReplicationUnit from, long endOffset) throws IOException, InterruptedException {
         CommandStream ahead = stream;
-        if (ahead == null || offset < from.endOffset()) { // the copy has overtaken this reader, so it starts anew
+        if (ahead == null || offset < from.endOffset()) { // the copy has overtaken this reader, so reopen the stream
             ahead = generation.commandsFrom(from.endOffset(), from.databaseAfter());
             stream = ahead;
             lastUseOffsets.clear();

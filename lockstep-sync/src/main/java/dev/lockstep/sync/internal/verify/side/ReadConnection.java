@@ -239,7 +239,7 @@ public final class ReadConnection implements Primaries.Connection {
         PendingBatch sent = new PendingBatch(commands);
         synchronized (replies) { // the queue must have the order of the writes
             replies.expect(sent);
-            // The link is told to expect 0 replies, because the ReplyDispatcher decodes them.
+            // Pass 0 expected replies: the ReplyDispatcher decodes them, not the link.
             link.send(requests, 0, _ -> {});
         }
         return sent;
